@@ -18,9 +18,7 @@ pub(crate) async fn run(
 ) -> Result<Exit, Failure> {
     match command {
         FreezeCommand::Start { workspaces, reason, until } => {
-            let mut new = NewFreeze::default();
-            (new.workspaces, new.reason, new.until) = (workspaces, reason, until);
-            let freeze = client.start_freeze(&new).await?;
+            let freeze = client.start_freeze(&NewFreeze { workspaces, reason, until }).await?;
             if output.json {
                 output.document(&SnakeCase(&freeze), false)?;
             } else {

@@ -65,7 +65,7 @@ fn offered(run: &Run, next: &NextStep) -> Option<Step> {
             (format!("signalbox workspace unlock {}", run.workspace_name.as_ref()?), "unlock the workspace")
         }
         Offer::Retry => (format!("signalbox run retry {id}"), "try it again"),
-        _ => return None,
+        Offer::OpenRun | Offer::Unknown => return None,
     };
     Some(Step { command, description })
 }
@@ -143,9 +143,11 @@ mod tests {
     #[test]
     fn hint_names_whom_the_run_waits_for() {
         let waiting = run(State::NeedsConfirmation, |run| run.permissions = samples::permissions(true));
-        let mut next = NextStep::default();
-        next.sentence = "Waiting for approval by bob.".to_owned();
-        next.warnings = vec!["A newer commit exists.".to_owned()];
+        let mut next = NextStep {
+            sentence: "Waiting for approval by bob.".to_owned(),
+            warnings: vec!["A newer commit exists.".to_owned()],
+            ..NextStep::default()
+        };
         assert_eq!(hint(&waiting, Some(&next)).unwrap(), "Waiting for approval by bob.");
         next.offer = Some(Offer::Approve);
         assert_eq!(

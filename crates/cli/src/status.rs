@@ -41,7 +41,7 @@ fn describe(item: &OverviewItem, now: Timestamp, paint: Paint) -> String {
         Turn::You | Turn::Others => paint::ATTENTION,
         Turn::Problem => paint::BAD,
         Turn::Done => paint::GOOD,
-        _ => paint::ACTIVE,
+        Turn::Daemon => paint::ACTIVE,
     };
     let facts = [
         Some(item.place()),

@@ -28,9 +28,7 @@ pub async fn list(user: Option<&str>, Context { client, output }: &Context) -> R
 
 /// Revokes a token. Unless `only` is set, it counts as stolen.
 pub async fn revoke(id: &str, only: bool, Context { client, output }: &Context) -> Result<(), Failure> {
-    let mut how = TokenRevocation::default();
-    how.only = only;
-    let result = client.revoke_token(id, &how).await?;
+    let result = client.revoke_token(id, &TokenRevocation { only }).await?;
     if output.json {
         return output.document(&SnakeCase(&result), false);
     }

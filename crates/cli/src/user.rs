@@ -116,9 +116,8 @@ mod tests {
 
     #[test]
     fn lock_in_another_organization_is_removed_on_its_page() {
-        let mut lock = UserLock::default();
-        lock.organization = "labs".to_owned();
-        lock.workspace = "db".to_owned();
+        let lock =
+            UserLock { organization: "labs".to_owned(), workspace: "db".to_owned(), reason: String::new() };
 
         assert_eq!(removable(&lock, "labs", "https://host/"), "db: signalbox workspace unlock db --force");
         assert_eq!(

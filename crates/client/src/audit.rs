@@ -8,7 +8,6 @@ use crate::{Client, ClientError};
 
 /// Selects entries of the audit log. Empty text selects all.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct AuditFilter {
     /// The user who acted.
     pub user: String,

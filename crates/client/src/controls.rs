@@ -10,8 +10,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::Conflict`] if the run does not wait for a confirmation.
     pub async fn confirm_run(&self, id: &str, comment: Option<&str>) -> Result<(), ClientError> {
-        let mut body = NewConfirmation::default();
-        body.comment = comment.map(str::to_owned);
+        let body = NewConfirmation { comment: comment.map(str::to_owned), override_freeze: None };
         self.act(self.extension_url(["runs", id, "actions", "confirm"]), &body).await
     }
 

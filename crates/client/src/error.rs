@@ -59,7 +59,6 @@ impl fmt::Display for Problems {
 
 /// An error from an API request.
 #[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
 pub enum ClientError {
     /// 401: the token is invalid.
     #[error("the daemon at {address} does not accept the token")]

@@ -13,7 +13,6 @@ use crate::{Client, ClientError, Page, Workspace};
 
 /// A workspace with its project and tags.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct LabeledWorkspace {
     /// The workspace.
     pub workspace: Workspace,

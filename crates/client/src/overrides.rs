@@ -16,8 +16,7 @@ impl Client {
     /// [`ClientError::Invalid`] for an unknown code or a blank reason. [`ClientError::Conflict`] if the run does not have a
     /// code, or the override is refused.
     pub async fn override_run(&self, id: &str, codes: &[String], reason: &str) -> Result<(), ClientError> {
-        let mut body = NewOverride::default();
-        (body.codes, body.reason) = (codes.to_vec(), reason.to_owned());
+        let body = NewOverride { codes: codes.to_vec(), reason: reason.to_owned() };
         self.act(self.extension_url(["runs", id, "actions", "override"]), &body).await
     }
 }

@@ -18,11 +18,7 @@ impl Client {
         change: &str,
         runs: &[&ChangeRun],
     ) -> Result<Vec<RetryResult>, ClientError> {
-        let failed = |id, error| {
-            let mut result = RetryResult::default();
-            (result.id, result.error) = (id, Some(error));
-            result
-        };
+        let failed = |id, error| RetryResult { id, queued: None, error: Some(error) };
         self.act_on_change(change, "retry", runs, None, failed).await
     }
 
@@ -54,9 +50,7 @@ impl Client {
     /// As [`Self::preview_undo`].
     pub async fn undo(&self, change: &str, workspaces: Option<Vec<String>>) -> Result<Undo, ClientError> {
         let url = self.change_url(change, &["actions", "undo"]).await?;
-        let mut request = UndoRequest::default();
-        request.workspaces = workspaces;
-        self.post_with_long_timeout(url, &request).await
+        self.post_with_long_timeout(url, &UndoRequest { workspaces }).await
     }
 
     /// Queues a run that shows the effect of an edit of the state, and makes it once it is confirmed.

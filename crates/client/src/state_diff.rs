@@ -6,7 +6,6 @@ use serde::Serialize;
 
 /// A resource instance or an output that differs between two states.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-#[non_exhaustive]
 pub struct StateChange {
     /// The address; `output.NAME` for an output.
     pub address: String,

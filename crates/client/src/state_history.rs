@@ -17,7 +17,6 @@ const RECENT_RUNS: u32 = 20;
 
 /// The differences between two state versions.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct StateDiff {
     /// The old version; `None` if the new one is the first.
     pub from: Option<StateVersion>,
@@ -33,7 +32,6 @@ pub struct StateDiff {
 
 /// A state version with its origin. It dereferences to the version.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct StateHistoryEntry {
     /// The version.
     pub version: StateVersion,

@@ -41,7 +41,6 @@ impl Scope {
 
 /// A variable set with its attachments.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct AttachedSet {
     /// The set.
     pub set: VariableSet,

@@ -15,7 +15,6 @@ pub const ACCESS_LEVELS: [&str; 4] = ["read", "plan", "write", "admin"];
 
 /// A team's access to a workspace.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct Grant {
     /// The team's name, or its ID if the user cannot see the team.
     pub team: String,

@@ -11,7 +11,6 @@ const MAX_ADDRESS_BYTES: usize = 1024;
 /// A command that changes a workspace's state, and no infrastructure.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "command", rename_all = "kebab-case", deny_unknown_fields)]
-#[non_exhaustive]
 pub enum StateEdit {
     /// `terraform untaint`.
     Untaint {

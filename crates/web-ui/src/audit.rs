@@ -71,15 +71,16 @@ impl AuditQuery {
             let time = (!text.is_empty()).then(|| start(text, days_later)).transpose();
             time.map_err(|_| bad("Write a date such as 2027-01-04.".to_owned()))
         };
-        let mut filter = AuditFilter::default();
-        (filter.since, filter.until) = (time(&self.from, 0)?, time(&self.to, 1)?);
-        filter.topic = (!self.topic.is_empty())
-            .then(|| self.topic.parse())
-            .transpose()
-            .map_err(|_| bad("Choose one of the actions.".to_owned()))?;
-        (filter.user, filter.workspace) = (self.user.clone(), self.workspace.trim().to_owned());
-        (filter.text, filter.includes_reads) = (self.q.clone(), !self.reads.is_empty());
-        Ok(filter)
+        let topic = (!self.topic.is_empty()).then(|| self.topic.parse()).transpose();
+        Ok(AuditFilter {
+            since: time(&self.from, 0)?,
+            until: time(&self.to, 1)?,
+            topic: topic.map_err(|_| bad("Choose one of the actions.".to_owned()))?,
+            user: self.user.clone(),
+            workspace: self.workspace.trim().to_owned(),
+            text: self.q.clone(),
+            includes_reads: !self.reads.is_empty(),
+        })
     }
 }
 

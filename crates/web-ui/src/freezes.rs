@@ -94,13 +94,16 @@ pub(crate) async fn start(
     Path(organization): Path<String>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let (form, hours, mut freeze) =
-        (form(&visitor, &organization, "")?, submitted.text("until"), NewFreeze::default());
+    let form = form(&visitor, &organization, "")?;
+    let hours = submitted.text("until");
     if DURATIONS.iter().all(|(known, _)| *known != hours) {
         return form.refuse(&submitted, "Choose one of the durations.");
     }
-    freeze.until = hours.parse().ok().map(|hours| Timestamp::now() + SignedDuration::from_hours(hours));
-    (freeze.workspaces, freeze.reason) = (lines(&submitted.text("workspaces")), submitted.text("reason"));
+    let freeze = NewFreeze {
+        workspaces: lines(&submitted.text("workspaces")),
+        reason: submitted.text("reason"),
+        until: hours.parse().ok().map(|hours| Timestamp::now() + SignedDuration::from_hours(hours)),
+    };
     form.finish(&submitted, visitor.client.start_freeze(&freeze).await.map(|_| path(&organization)))
 }
 

@@ -107,7 +107,7 @@ pub(crate) const fn turn(turn: Turn) -> &'static str {
         Turn::You | Turn::Others => "waits",
         Turn::Problem => "bad",
         Turn::Done => "plain",
-        _ => "works",
+        Turn::Daemon => "works",
     }
 }
 

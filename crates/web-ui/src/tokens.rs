@@ -82,9 +82,7 @@ pub(crate) async fn delete(
     Path(id): Path<String>,
     Query(RevocationQuery { all, next }): Query<RevocationQuery>,
 ) -> Result<Redirect> {
-    let mut how = TokenRevocation::default();
-    how.only = !all;
-    match visitor.client.revoke_token(&id, &how).await {
+    match visitor.client.revoke_token(&id, &TokenRevocation { only: !all }).await {
         Ok(_) | Err(ClientError::NotFound(_)) => {
             Ok(Redirect::to(safe_redirect(next.as_deref().unwrap_or(PATH))))
         }

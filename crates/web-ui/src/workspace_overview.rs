@@ -90,7 +90,7 @@ impl OverviewPage {
             Currency::UpToDate => "good",
             Currency::Behind | Currency::Paused => "waits",
             Currency::PartlyApplied | Currency::HookFailed => "bad",
-            _ => "",
+            Currency::Destroyed | Currency::Unknown => "",
         }
     }
 

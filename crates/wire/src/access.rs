@@ -10,7 +10,6 @@ pub const SESSION_DESCRIPTION: &str = "a browser";
 /// A user of the daemon.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct UserStatus {
     /// The user's name.
     pub name: String,
@@ -31,7 +30,6 @@ pub struct UserStatus {
 /// A token or a browser session, without its secret.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct TokenStatus {
     /// Its ID, as in the audit log. That of a config file's token is `sha256:` and the start of its digest.
     pub id: String,
@@ -86,7 +84,6 @@ impl TokenStatus {
 /// The body that revokes a token.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct TokenRevocation {
     /// Whether only this token ends. Otherwise it counts as stolen: the tokens that were made with it end too, and so do their
     /// holders' confirmations of waiting plans, and the auto-apply of their runs.
@@ -96,7 +93,6 @@ pub struct TokenRevocation {
 /// The result of a revocation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct RevokedTokens {
     /// The token, and then the others that were revoked with it.
     pub revoked: Vec<TokenStatus>,
@@ -107,7 +103,6 @@ pub struct RevokedTokens {
 /// A user, with their tokens and what depends on them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct UserAccess {
     /// The user.
     pub user: UserStatus,
@@ -126,7 +121,6 @@ pub struct UserAccess {
 /// A lock that a user holds.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct UserLock {
     /// The name of the workspace's organization.
     pub organization: String,
@@ -139,7 +133,6 @@ pub struct UserLock {
 /// A user's unfinished run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct UserRun {
     /// The name of the workspace's organization.
     pub organization: String,
@@ -156,7 +149,6 @@ pub struct UserRun {
 /// An approval rule that some plans cannot meet without a certain user.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct ShortRule {
     /// The rule's name.
     pub name: String,

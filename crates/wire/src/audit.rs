@@ -50,7 +50,6 @@ pub struct AuditResource {
 
 /// A page of the audit log in sentences, newest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct AuditSentences {
     /// The entries. A search for something rare can end a page early, also with none.
     pub entries: Vec<AuditSentence>,
@@ -60,7 +59,6 @@ pub struct AuditSentences {
 
 /// An entry of the audit log, in words. The wording may change between releases.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct AuditSentence {
     /// The entry, as it is exported.
     pub line: AuditLine,
@@ -71,11 +69,6 @@ pub struct AuditSentence {
 }
 
 impl AuditSentence {
-    /// Creates one from its parts.
-    pub const fn new(line: AuditLine, topic: AuditTopic, phrases: Vec<AuditPhrase>) -> Self {
-        Self { line, topic, phrases }
-    }
-
     /// The sentence as plain text.
     pub fn text(&self) -> String {
         self.phrases.iter().map(|phrase| &*phrase.text).collect()
@@ -84,7 +77,6 @@ impl AuditSentence {
 
 /// A part of a sentence.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct AuditPhrase {
     /// The text, with any spaces around it.
     pub text: String,
@@ -97,7 +89,6 @@ pub struct AuditPhrase {
 /// What a part of a sentence is.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum AuditPhraseKind {
     /// The name of a person or a record.
     Name,
@@ -112,7 +103,6 @@ pub enum AuditPhraseKind {
 /// The kind of action that an entry of the audit log records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum AuditTopic {
     /// Confirmations and approvals of plans.
     Approvals,

@@ -132,8 +132,5 @@ impl ChangeReview {
 }
 
 fn step(turn: Turn, sentence: String) -> NextStep {
-    let mut step = NextStep::default();
-    step.turn = turn;
-    step.sentence = sentence;
-    step
+    NextStep { turn, sentence, ..NextStep::default() }
 }

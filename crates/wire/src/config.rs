@@ -19,7 +19,6 @@ pub struct ConfigStatus {
 /// The state of a `workspace` block with `discover`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct DiscoveryStatus {
     /// The block's label.
     pub block: String,
@@ -77,7 +76,6 @@ pub struct ConfigDiff {
 
 /// The changes that a reload would make, with their effects on stored workspaces.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct ConfigPreview {
     /// The changed settings.
     #[serde(flatten)]
@@ -97,7 +95,6 @@ impl ConfigPreview {
 /// The effect of a reload on a stored workspace.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct WorkspaceEffect {
     /// The workspace's name after the reload.
     pub name: String,
@@ -124,7 +121,6 @@ impl WorkspaceEffect {
 /// The kind of effect that a reload has on a stored workspace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum WorkspaceEffectKind {
     /// The workspace is renamed.
     Rename,
@@ -155,7 +151,6 @@ pub enum WorkspaceEffectKind {
 /// A workspace whose runs a conflict blocks, or that was removed from the config file and still has resources.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct WorkspaceNotice {
     /// The workspace's ID.
     pub id: String,

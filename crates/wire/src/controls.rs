@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 /// The body of a confirmation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case", deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NewConfirmation {
     /// A comment to record in the run's history.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -20,7 +19,6 @@ pub struct NewConfirmation {
 /// The confirmations of a plan.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct RunApprovals {
     /// The run's ID.
     pub run: String,
@@ -53,7 +51,6 @@ pub struct RunApprovals {
 /// The state of one approval rule.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct RuleStatus {
     /// The rule's name.
     pub name: String,
@@ -98,7 +95,6 @@ impl RunApprovals {
 /// The body that starts a freeze.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case", deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NewFreeze {
     /// Patterns of workspace names.
     pub workspaces: Vec<String>,
@@ -110,7 +106,6 @@ pub struct NewFreeze {
 
 /// The body that ends a freeze.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct EndedFreeze {
     /// The freeze's name.
     pub name: String,
@@ -119,7 +114,6 @@ pub struct EndedFreeze {
 /// A current or future freeze.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Freeze {
     /// The label of its block, or a generated name.
     pub name: String,

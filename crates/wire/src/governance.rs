@@ -8,7 +8,6 @@ use crate::Freeze;
 /// The order, rules, freezes and policies that bind a workspace.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Governance {
     /// The nearest workspaces whose runs come first, among those that the caller can see.
     pub upstream: Vec<String>,
@@ -25,7 +24,6 @@ pub struct Governance {
 /// An `approval` block.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct ApprovalRule {
     /// The block's label.
     pub name: String,
@@ -73,7 +71,6 @@ impl ApprovalRule {
 /// The users who may act in a workspace.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct PermittedUsers {
     /// Those who may start runs.
     pub queue: Vec<String>,

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 /// The body that replaces the signing key.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct KeyRotation {
     /// Whether the new key signs at once, and the tokens of all earlier keys stop working.
     #[serde(default)]
@@ -17,7 +16,6 @@ pub struct KeyRotation {
 /// A key that verifies workload identity tokens.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct IdentityKey {
     /// Its `kid` in `/.well-known/jwks`.
     pub id: String,

@@ -52,7 +52,6 @@ pub struct NewRun {
 /// Attributes of a new run that the Terraform Enterprise API does not have.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
-#[non_exhaustive]
 pub struct RunExtras {
     /// Addresses to leave out of the plan. OpenTofu only, and not together with `target-addrs`.
     #[serde(skip_serializing_if = "Vec::is_empty")]

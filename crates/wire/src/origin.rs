@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// A run's cause, code and people.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct RunOrigin {
     /// What queued the run, such as `Push to main`.
     pub cause: String,

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// The body of an override.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NewOverride {
     /// The codes to override, at least one.
     pub codes: Vec<String>,
@@ -17,7 +16,6 @@ pub struct NewOverride {
 /// An obstacle of a run that can be overridden.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct RunOverride {
     /// The obstacle's code, such as `frozen` or `policy-failed`.
     pub code: String,
@@ -39,7 +37,6 @@ pub struct RunOverride {
 /// A run that an override stops.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct EarlierRun {
     /// The run's ID.
     pub id: String,

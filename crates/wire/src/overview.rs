@@ -9,7 +9,6 @@ use crate::{PlanCounts, Turn};
 /// The home page's content. It has only the workspaces that the caller may read.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Overview {
     /// The number of workspaces.
     pub workspaces: u64,
@@ -34,7 +33,6 @@ pub struct Overview {
 /// The first items of one part of an [`Overview`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct OverviewList {
     /// The first items.
     pub items: Vec<OverviewItem>,
@@ -45,7 +43,6 @@ pub struct OverviewList {
 /// The runs of one change that are in the same part of an [`Overview`], or a problem of a workspace.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct OverviewItem {
     /// Who acts next.
     pub turn: Turn,

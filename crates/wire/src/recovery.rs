@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// What the caller can do about a change that went wrong.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Remedies {
     /// Whether a run has failed or was stopped that the caller may repeat.
     pub can_retry: bool,
@@ -19,7 +18,6 @@ pub struct Remedies {
 /// The result of retrying one run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct RetryResult {
     /// The ID of the failed run.
     pub id: String,
@@ -32,7 +30,6 @@ pub struct RetryResult {
 /// A request to undo a change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct UndoRequest {
     /// The names of the workspaces to undo it in. Without this, it is undone in all.
     pub workspaces: Option<Vec<String>>,
@@ -41,7 +38,6 @@ pub struct UndoRequest {
 /// What an undo would do, or has queued.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Undo {
     /// The ID of the change that has the queued runs.
     pub change: Option<String>,
@@ -52,7 +48,6 @@ pub struct Undo {
 /// An undo in one workspace.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct UndoStep {
     /// The workspace's name.
     pub workspace: String,

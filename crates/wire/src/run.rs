@@ -224,7 +224,6 @@ impl std::fmt::Display for PlanCounts {
 /// One reason why a run waits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct WaitReason {
     /// A stable identifier, such as `locked` or `source-changed`.
     pub code: String,
@@ -250,7 +249,6 @@ pub struct WaitReason {
 
 /// A warning about a plan.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct PlanWarning {
     /// The warning, phrased to follow "because".
     pub text: String,

@@ -9,7 +9,6 @@ use crate::{RunOrigin, RunState};
 /// A resource's current attributes and its history.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct ResourceDetails {
     /// The address.
     pub address: String,
@@ -34,7 +33,6 @@ pub struct ResourceDetails {
 /// One change of a resource, by a run or by an uploaded state.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct ResourceEvent {
     /// When the run ended, or the state was stored.
     pub at: Timestamp,

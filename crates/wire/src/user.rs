@@ -86,7 +86,6 @@ pub struct TwoFactor {
 
 /// The body that unlinks a user from its single sign-on account.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct UnlinkedUser {
     /// The user's name, which is the email address of its first sign-in.
     pub name: String,

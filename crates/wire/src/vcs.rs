@@ -133,7 +133,6 @@ pub struct PullRequestPlan {
 /// Workspaces whose pushes or statuses have been interrupted since the same time, for the same reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Interruption {
     /// The repository's `owner/name` or URL.
     pub repository: String,
@@ -149,16 +148,6 @@ pub struct Interruption {
 }
 
 impl Interruption {
-    /// Creates an interruption.
-    pub const fn new(
-        repository: String,
-        since: Timestamp,
-        reason: String,
-        workspaces: BTreeSet<String>,
-    ) -> Self {
-        Self { repository, since, reason, workspaces, only_statuses: false }
-    }
-
     /// What marks an affected workspace in a list.
     pub const fn label(&self) -> &'static str {
         if self.only_statuses { "no statuses" } else { "no pushes" }
@@ -196,7 +185,6 @@ pub struct PullRequestPlanRequest {
 /// The commits that change a run's workspace, since its last successful run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct UnappliedCommits {
     /// The commits, newest first. A merged pull request counts as one.
     pub commits: Vec<CommitSubject>,
@@ -204,19 +192,8 @@ pub struct UnappliedCommits {
     pub has_more: bool,
 }
 
-impl UnappliedCommits {
-    /// Lists pairs of a hash and a subject.
-    pub fn new(commits: Vec<(String, String)>, has_more: bool) -> Self {
-        Self {
-            commits: commits.into_iter().map(|(sha, subject)| CommitSubject { sha, subject }).collect(),
-            has_more,
-        }
-    }
-}
-
 /// A commit in a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct CommitSubject {
     /// The full hash.
     pub sha: String,

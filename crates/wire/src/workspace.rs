@@ -243,7 +243,6 @@ pub struct WorkspaceExtension {
 /// A pause of auto-apply. It ends when a plan of the current code is confirmed, or has no changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct AutoApplyPause {
     /// The workspace's ID.
     pub workspace: String,
@@ -260,7 +259,6 @@ pub struct AutoApplyPause {
 /// Whether a workspace has applied its branch or tag.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct BranchStatus {
     /// The workspace's ID.
     pub workspace: String,

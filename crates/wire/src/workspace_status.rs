@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// How a workspace's infrastructure relates to its code.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct WorkspaceStatus {
     /// The finding.
     pub currency: Currency,
@@ -19,7 +18,6 @@ pub struct WorkspaceStatus {
 /// The findings of a [`WorkspaceStatus`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Currency {
     /// No commit and no plan has anything left to apply.
     UpToDate,

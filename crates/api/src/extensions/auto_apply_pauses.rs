@@ -47,11 +47,11 @@ const fn auto_applies(settings: &PublicSettings) -> bool {
 
 fn shown(workspace: &Workspace) -> Option<AutoApplyPause> {
     let pause = workspace.pause.as_ref()?;
-    let mut shown = AutoApplyPause::default();
-    shown.workspace = workspace.id.to_string();
-    shown.by.clone_from(&pause.by);
-    shown.at = pause.at;
-    shown.run = pause.run.map(|run| run.to_string());
-    shown.message = pause.to_string();
-    Some(shown)
+    Some(AutoApplyPause {
+        workspace: workspace.id.to_string(),
+        by: pause.by.clone(),
+        at: pause.at,
+        run: pause.run.map(|run| run.to_string()),
+        message: pause.to_string(),
+    })
 }

@@ -22,11 +22,6 @@ pub(super) async fn list(on: InOrganization, request: AuthorizedRequest) -> Resu
 }
 
 fn shown(found: watcher::BranchStatus) -> BranchStatus {
-    let mut shown = BranchStatus::default();
-    shown.workspace = found.workspace.to_string();
-    shown.applied = found.applied;
-    if let Status::Behind(commit) = found.status {
-        shown.behind = Some(commit);
-    }
-    shown
+    let behind = if let Status::Behind(commit) = found.status { Some(commit) } else { None };
+    BranchStatus { workspace: found.workspace.to_string(), behind, applied: found.applied }
 }

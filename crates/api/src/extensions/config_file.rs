@@ -34,12 +34,17 @@ pub(super) async fn discovery(
     _: AuthorizedRequest,
 ) -> Result<Plain<Vec<wire::DiscoveryStatus>>> {
     let all = on.reader.api.watcher().discovery_status().into_iter().map(|block| {
-        let mut status = wire::DiscoveryStatus::default();
-        [status.conflicts, status.ignored] = [block.conflicts, block.ignored]
+        let [conflicts, ignored] = [block.conflicts, block.ignored]
             .map(|notes| notes.iter().map(|note| format!("{}: {}", note.directory, note.text)).collect());
-        (status.block, status.repository, status.commit) = (block.label, block.repository, block.commit);
-        (status.workspaces, status.error) = (block.workspaces, block.error);
-        status
+        wire::DiscoveryStatus {
+            block: block.label,
+            repository: block.repository,
+            commit: block.commit,
+            workspaces: block.workspaces,
+            error: block.error,
+            conflicts,
+            ignored,
+        }
     });
     Ok(Plain(all.collect()))
 }
@@ -77,42 +82,33 @@ pub(super) async fn diff(
         Err(SyncError::Conflicts(conflicts)) => return Ok(Plain(ConfigPreview::rejected(conflicts))),
         Err(SyncError::Store(error)) => return Err(error.into()),
     };
-    let mut preview = ConfigPreview::default();
-    preview.workspaces = effects(&synced);
+    let mut workspaces = effects(&synced);
     for block in new
         .workspaces
         .values()
         .filter(|block| block.discovery.is_some() && !running.workspaces.contains_key(&block.name))
     {
         let message = format!("{} is discovered in {}/", block.name, block.working_directory);
-        preview.workspaces.push(WorkspaceEffect::new(
-            block.name.clone(),
-            WorkspaceEffectKind::Discover,
-            message,
-        ));
+        workspaces.push(WorkspaceEffect::new(block.name.clone(), WorkspaceEffectKind::Discover, message));
     }
     for label in unsearched {
         let message =
             format!("the workspaces of the block {label} are unknown until its repository can be searched");
-        preview.workspaces.push(WorkspaceEffect::new(
-            format!("{label}-*"),
-            WorkspaceEffectKind::Discover,
-            message,
-        ));
+        workspaces.push(WorkspaceEffect::new(format!("{label}-*"), WorkspaceEffectKind::Discover, message));
     }
     for (name, changes) in Box::pin(engine.preview_confirmations(&new, &synced)).await? {
         let message =
             format!("the next plan of {name} will need confirmation if it has changes, because {changes}");
-        preview.workspaces.push(WorkspaceEffect::new(name, WorkspaceEffectKind::Confirm, message));
+        workspaces.push(WorkspaceEffect::new(name, WorkspaceEffectKind::Confirm, message));
     }
     let controls = Box::pin(engine.preview_controls(&new, &synced)).await?;
-    preview.workspaces.extend(controls.into_iter().flat_map(control_effects));
+    workspaces.extend(controls.into_iter().flat_map(control_effects));
     let changes = async_util::spawn_blocking(move || match candidate {
         None if synced.renamed.is_empty() => running.changes(&new),
         _ => running.changes_with_renames(candidate.unwrap_or_else(|| Snapshot::of(&new)), &synced.renamed),
     });
-    preview.diff.changes = changes.await.map_err(io::Error::other)?.into_iter().map(block).collect();
-    Ok(Plain(preview))
+    let changes = changes.await.map_err(io::Error::other)?.into_iter().map(block).collect();
+    Ok(Plain(ConfigPreview { diff: wire::ConfigDiff { errors: Vec::new(), changes }, workspaces }))
 }
 
 fn load(running: &Config, candidate: Option<&Snapshot>) -> std::result::Result<Config, Vec<String>> {
@@ -132,9 +128,14 @@ fn effects(synced: &SyncReport) -> Vec<WorkspaceEffect> {
     use WorkspaceEffectKind::{Adopt, Hold, Remove, Rename, Restore, SkipRename};
     let mut all = Vec::new();
     let mut add = |name: &String, action, message, old: Option<&String>, count| {
-        let mut effect = WorkspaceEffect::new(name.clone(), action, message);
-        (effect.renamed_from, effect.resource_count) = (old.cloned(), count);
-        all.push(effect);
+        all.push(WorkspaceEffect {
+            name: name.clone(),
+            action,
+            message,
+            renamed_from: old.cloned(),
+            resource_count: count,
+            run: None,
+        });
     };
     for (old, name) in &synced.renamed {
         add(
@@ -184,9 +185,10 @@ fn control_effects(ControlChange { workspace, left, released }: ControlChange) -
         if !unless.is_empty() {
             message += &format!(" unless {} blocks it after the change", text::listed(&unless, "or"));
         }
-        let mut start = effect(WorkspaceEffectKind::StartApply, message);
-        start.run = Some(run.to_string());
-        all.push(start);
+        all.push(WorkspaceEffect {
+            run: Some(run.to_string()),
+            ..effect(WorkspaceEffectKind::StartApply, message)
+        });
     }
     all
 }

@@ -16,7 +16,7 @@ use crate::operation::{Accepted, AuthorizedRequest, Created, InOrganization, OnD
 use crate::reader::Reader;
 
 pub(super) async fn confirm(on: OnRun, request: AuthorizedRequest<NewConfirmation>) -> Result<Accepted> {
-    let NewConfirmation { comment, override_freeze, .. } = request.body;
+    let NewConfirmation { comment, override_freeze } = request.body;
     let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
     Box::pin(engine.confirm(user, on.run.id, comment, override_freeze)).await?;
     Ok(Accepted)
@@ -162,26 +162,28 @@ fn is_confirmable(run: &Run) -> bool {
 }
 
 fn document(user: &User, run: &Run, workspace: &Workspace, readiness: &Readiness) -> RunApprovals {
-    let mut document = RunApprovals::default();
-    (document.run, document.workspace) = (run.id.to_string(), workspace.name.clone());
-    document.message.clone_from(&run.options.message);
-    document.plan = run.plan.as_ref().map(store::PlanSummary::in_one_line).unwrap_or_default();
-    document.change = run.options.change.map(|id| id.to_string());
-    document.confirmed_by = run.approvals().confirmations.iter().map(|one| one.by.clone()).collect();
     let authors = BTreeSet::from_iter(readiness.approvals.iter().flat_map(|tally| &tally.authors));
-    document.authors = authors.into_iter().cloned().collect();
     let may_confirm = is_confirmable(run) && user.access(workspace).allows(Action::Apply);
-    document.awaits_caller = Some(may_confirm && readiness.awaits(&user.name));
-    document.newer_commit.clone_from(&readiness.newer_commit);
-    document.deadlock =
-        readiness.approvals.iter().find(|tally| tally.is_impossible()).map(ToString::to_string);
-    for tally in readiness.approvals.iter().cloned() {
-        let mut rule = RuleStatus::default();
-        (rule.name, rule.required, rule.overridden_by) = (tally.rule, tally.required, tally.overridden_by);
-        (rule.approved_by, rule.can_approve) = (tally.approved, tally.remaining);
-        document.rules.push(rule);
+    let rules = readiness.approvals.iter().cloned().map(|tally| RuleStatus {
+        name: tally.rule,
+        required: tally.required,
+        approved_by: tally.approved,
+        can_approve: tally.remaining,
+        overridden_by: tally.overridden_by,
+    });
+    RunApprovals {
+        run: run.id.to_string(),
+        workspace: workspace.name.clone(),
+        message: run.options.message.clone(),
+        plan: run.plan.as_ref().map(store::PlanSummary::in_one_line).unwrap_or_default(),
+        change: run.options.change.map(|id| id.to_string()),
+        confirmed_by: run.approvals().confirmations.iter().map(|one| one.by.clone()).collect(),
+        rules: rules.collect(),
+        authors: authors.into_iter().cloned().collect(),
+        awaits_caller: Some(may_confirm && readiness.awaits(&user.name)),
+        deadlock: readiness.approvals.iter().find(|tally| tally.is_impossible()).map(ToString::to_string),
+        newer_commit: readiness.newer_commit.clone(),
     }
-    document
 }
 
 pub(super) async fn freezes(on: OnDaemon, _: AuthorizedRequest) -> Result<Plain<Vec<wire::Freeze>>> {
@@ -199,8 +201,8 @@ pub(super) async fn start_freeze(
     on: OnDaemon,
     request: AuthorizedRequest<NewFreeze>,
 ) -> Result<Plain<wire::Freeze>> {
-    let (NewFreeze { workspaces, reason, until, .. }, started_by) =
-        (request.body, Some(on.reader.user.name.clone()));
+    let NewFreeze { workspaces, reason, until } = request.body;
+    let started_by = Some(on.reader.user.name.clone());
     let new = Freeze { name: String::new(), reason, workspaces, started_by, until };
     let started = Box::pin(on.reader.api.engine().start_freeze(new)).await?;
     Ok(Plain(freeze(ListedFreeze { freeze: started, is_active: true, from: None, minutes: None })))
@@ -212,11 +214,8 @@ pub(super) async fn end_freeze(on: OnDaemon, request: AuthorizedRequest<EndedFre
 }
 
 pub(super) fn freeze(ListedFreeze { freeze, is_active, from, minutes }: ListedFreeze) -> wire::Freeze {
-    let mut document = wire::Freeze::default();
-    (document.name, document.workspaces, document.reason) = (freeze.name, freeze.workspaces, freeze.reason);
-    (document.is_active, document.started_by) = (is_active, freeze.started_by);
-    (document.from, document.until, document.minutes) = (from, freeze.until, minutes);
-    document
+    let Freeze { name, reason, workspaces, started_by, until } = freeze;
+    wire::Freeze { name, workspaces, reason, is_active, started_by, from, until, minutes }
 }
 
 #[cfg(test)]

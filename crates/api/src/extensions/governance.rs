@@ -17,7 +17,8 @@ pub(super) async fn show(
     OnWorkspace { reader, workspace, .. }: OnWorkspace,
     _: AuthorizedRequest,
 ) -> Result<Plain<Governance>> {
-    let (engine, store, mut governance) = (reader.api.engine(), reader.api.store(), Governance::default());
+    let engine = reader.api.engine();
+    let store = reader.api.store();
     reader.api.watcher().refresh_unit_order().await;
     let visible = store.workspaces().await?.into_iter().filter(|one| {
         one.organization == workspace.organization
@@ -25,33 +26,36 @@ pub(super) async fn show(
             && reader.user.access(one).allows(Action::Read)
     });
     let names: HashMap<_, _> = visible.map(|one| (one.id, one.name)).collect();
+    let mut upstream = Vec::new();
+    let mut downstream = Vec::new();
     for (id, parents) in engine.dependencies_among(&names.keys().copied().collect()).await? {
         if id == workspace.id {
-            governance.upstream = parents.iter().filter_map(|parent| names.get(parent)).cloned().collect();
+            upstream = parents.iter().filter_map(|parent| names.get(parent)).cloned().collect();
         } else if parents.contains(&workspace.id) {
-            governance.downstream.extend(names.get(&id).cloned());
+            downstream.extend(names.get(&id).cloned());
         }
     }
-    governance.upstream.sort();
-    governance.downstream.sort();
+    upstream.sort();
+    downstream.sort();
 
-    governance.approval_rules = engine.approval_rules(&workspace).into_iter().map(rule).collect();
     let authorizer = &reader.user.authorizer;
     let covers = |pattern: &String| {
         workspace.organization == OrganizationId::CONFIG_FILE
             && authorizer.config.names_of(&workspace.name).any(|name| text::matches_wildcard(pattern, name))
     };
+    let mut freezes = Vec::new();
     for mut freeze in engine.freezes().into_iter().map(freeze) {
         freeze.workspaces.retain(covers);
-        governance.freezes.extend((!freeze.workspaces.is_empty()).then_some(freeze));
+        freezes.extend((!freeze.workspaces.is_empty()).then_some(freeze));
     }
-    governance.policy_sets = authorizer.policy_sets_of(&workspace).map(|set| set.name.clone()).collect();
+    let mut policy_sets: Vec<_> = authorizer.policy_sets_of(&workspace).map(|set| set.name.clone()).collect();
     for id in authorizer.policy_sets_of_api(&workspace) {
         // A damaged set applies too.
         let set: Option<Object<PolicySet>> = store.object(id).await.ok();
-        governance.policy_sets.push(set.map_or_else(|| id.to_string(), |set| set.name().to_owned()));
+        policy_sets.push(set.map_or_else(|| id.to_string(), |set| set.name().to_owned()));
     }
-    Ok(Plain(governance))
+    let approval_rules = engine.approval_rules(&workspace).into_iter().map(rule).collect();
+    Ok(Plain(Governance { upstream, downstream, approval_rules, freezes, policy_sets }))
 }
 
 fn rule(ApprovalConfig { name, teams, count, filter, override_teams, .. }: ApprovalConfig) -> ApprovalRule {
@@ -60,23 +64,21 @@ fn rule(ApprovalConfig { name, teams, count, filter, override_teams, .. }: Appro
         ChangeAction::Update => "update",
         ChangeAction::Delete => "delete",
     };
-    let mut rule = ApprovalRule::default();
-    (rule.name, rule.count, rule.teams, rule.override_teams) = (name, count, teams, override_teams);
-    (rule.actions, rule.addresses) =
-        (filter.actions.iter().map(word).map(str::to_owned).collect(), filter.addresses);
-    rule
+    let actions = filter.actions.iter().map(word).map(str::to_owned).collect();
+    ApprovalRule { name, count, teams, actions, addresses: filter.addresses, override_teams }
 }
 
 pub(super) async fn permitted_users(
     OnWorkspace { reader, workspace, .. }: OnWorkspace,
     _: AuthorizedRequest,
 ) -> Result<Plain<PermittedUsers>> {
-    let (authorizer, mut permitted) = (&reader.user.authorizer, PermittedUsers::default());
+    let authorizer = &reader.user.authorizer;
+    let mut permitted = PermittedUsers::default();
     let holder = workspace.lock.as_ref().map(|lock| lock.by.as_str());
     for user in authorizer.members(workspace.organization) {
         let access = authorizer.workspace_permissions(Principal::User(&user), &workspace);
         let unlocks = holder.map_or(Action::ForceUnlock, |holder| needed_to_unlock(holder, &user));
-        let PermittedUsers { queue, apply, stop, unlock, .. } = &mut permitted;
+        let PermittedUsers { queue, apply, stop, unlock } = &mut permitted;
         for (users, action) in
             [(queue, Action::QueueRun), (apply, Action::Apply), (stop, Action::Discard), (unlock, unlocks)]
         {

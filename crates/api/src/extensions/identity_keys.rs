@@ -12,11 +12,10 @@ pub(super) async fn rotate(
 ) -> Result<Plain<Vec<IdentityKey>>> {
     let rotation = if request.body.revoke { Rotation::Revoking } else { Rotation::Gradual };
     let published = on.reader.api.engine().rotate_identity_key(rotation).await?;
-    let document = |key: engine::PublishedKey| {
-        let mut document = IdentityKey::default();
-        (document.signs_from, document.published_until) = (key.term.signs_from, key.term.published_until);
-        document.id = key.id;
-        document
+    let document = |key: engine::PublishedKey| IdentityKey {
+        id: key.id,
+        signs_from: key.term.signs_from,
+        published_until: key.term.published_until,
     };
     Ok(Plain(published.into_iter().map(document).collect()))
 }

@@ -31,8 +31,13 @@ pub(super) async fn visible(reader: &Reader, id: OrganizationId) -> Result<Vec<I
     }
     let shown = all.into_iter().filter_map(|((repository, flow), one)| {
         let ids: BTreeSet<_> = one.workspaces.iter().map(ToString::to_string).collect();
-        let mut shown = Interruption::new(repository, one.since, one.reason, ids);
-        shown.only_statuses = flow == Flow::Statuses;
+        let shown = Interruption {
+            repository,
+            since: one.since,
+            reason: one.reason,
+            workspaces: ids,
+            only_statuses: flow == Flow::Statuses,
+        };
         (!shown.workspaces.is_empty()).then_some(shown)
     });
     Ok(shown.collect())

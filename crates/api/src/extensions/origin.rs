@@ -25,32 +25,34 @@ pub(super) async fn of_runs(reader: &Reader, runs: &[&Run]) -> Result<HashMap<Ru
         let fetched = run.configuration_version.and_then(|id| versions.get(&id)?.commit.as_ref());
         let upstream =
             run.options.triggered_by.and_then(|by| Some(upstream.get(&by.workspace)?.name.as_str()));
-        let mut origin = document(run, fetched, upstream);
-        reader.api.engine().engine_of(run).await?.title().clone_into(&mut origin.engine);
-        origins.insert(run.id, origin);
+        let engine = reader.api.engine().engine_of(run).await?;
+        origins.insert(run.id, document(run, fetched, upstream, engine.title()));
     }
     Ok(origins)
 }
 
-fn document(run: &Run, fetched: Option<&Commit>, upstream: Option<&str>) -> RunOrigin {
-    let (pinned, approvals, mut origin) =
-        (run.options.commit.as_deref(), run.approvals(), RunOrigin::default());
-    origin.cause = cause(run, upstream);
-    origin.commit = pinned.map(|commit| &commit.sha).or(fetched.map(|commit| &commit.sha)).cloned();
-    origin.commit_subject =
-        fetched.and_then(|commit| Some(commit.message.as_ref()?.lines().next()?.to_owned()));
-    origin.commit_url = pinned.and_then(|commit| Some(commit.links.as_ref()?.commit_url.clone()));
+fn document(run: &Run, fetched: Option<&Commit>, upstream: Option<&str>, engine: &str) -> RunOrigin {
+    let pinned = run.options.commit.as_deref();
+    let approvals = run.approvals();
     let counted = approvals.authors.iter().flat_map(|authors| &authors.all).flat_map(|one| &one.users);
-    origin.authors = distinct(counted);
+    let mut authors = distinct(counted);
     // Neither puts the work of its commit's author into effect.
-    if origin.authors.is_empty() && run.options.undoes.is_none() && run.options.state_edit.is_none() {
+    if authors.is_empty() && run.options.undoes.is_none() && run.options.state_edit.is_none() {
         let proposer = pinned.and_then(|commit| Some(&commit.pull_request()?.author));
-        origin.authors = distinct(proposer.or_else(|| fetched?.author.as_ref()));
+        authors = distinct(proposer.or_else(|| fetched?.author.as_ref()));
     }
-    origin.approvers = distinct(approvals.confirmations.iter().map(|one| &one.by).chain(&run.confirmed_by));
-    origin.overridden_by = distinct(approvals.overridden.values().chain(approvals.overridden_rules.values()));
-    origin.is_auto_applied = run.has_launched_apply() && origin.approvers.is_empty();
-    origin
+    let approvers = distinct(approvals.confirmations.iter().map(|one| &one.by).chain(&run.confirmed_by));
+    RunOrigin {
+        cause: cause(run, upstream),
+        commit: pinned.map(|commit| &commit.sha).or(fetched.map(|commit| &commit.sha)).cloned(),
+        commit_subject: fetched.and_then(|commit| Some(commit.message.as_ref()?.lines().next()?.to_owned())),
+        commit_url: pinned.and_then(|commit| Some(commit.links.as_ref()?.commit_url.clone())),
+        authors,
+        is_auto_applied: run.has_launched_apply() && approvers.is_empty(),
+        approvers,
+        overridden_by: distinct(approvals.overridden.values().chain(approvals.overridden_rules.values())),
+        engine: engine.to_owned(),
+    }
 }
 
 fn distinct<'n>(names: impl IntoIterator<Item = &'n String>) -> Vec<String> {

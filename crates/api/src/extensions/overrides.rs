@@ -23,17 +23,16 @@ pub(super) async fn create(on: OnRun, request: AuthorizedRequest<NewOverride>) -
 fn document(
     Override { code, effect, refusal, permitted, ships, confirms, discards }: Override,
 ) -> RunOverride {
-    let mut document = RunOverride::default();
-    (document.code, document.effect, document.refusal) = (code.to_owned(), effect, refusal);
-    (document.permitted, document.ships, document.confirms) = (permitted, ships, confirms);
-    document.discards = discards.into_iter().map(earlier_run).collect();
-    document
+    let discards = discards.into_iter().map(earlier_run).collect();
+    RunOverride { code: code.to_owned(), effect, refusal, permitted, ships, confirms, discards }
 }
 
 fn earlier_run(run: Run) -> EarlierRun {
-    let mut document = EarlierRun::default();
     let name = if run.state.is_apply_queued() { "Confirmed, waiting" } else { run.state.name() };
-    (document.id, document.state_name) = (run.id.to_string(), name.to_owned());
-    (document.created_by, document.message) = (run.created_by, run.options.message);
-    document
+    EarlierRun {
+        id: run.id.to_string(),
+        state_name: name.to_owned(),
+        created_by: run.created_by,
+        message: run.options.message,
+    }
 }

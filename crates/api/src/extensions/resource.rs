@@ -40,25 +40,29 @@ pub(super) async fn show(on: OnWorkspace, request: AuthorizedRequest) -> Result<
     let limit = request.query.number::<usize>("limit")?.unwrap_or(20).min(1000);
     let (mut events, is_complete) =
         Box::pin(on.reader.api.engine().resource_history(&on.workspace, address, limit + 1)).await?;
-    let mut details = ResourceDetails::default();
-    match attributes(&on, address).await? {
-        Ok(Attributes { status, provider, values, lines }) => {
-            (details.status, details.provider) = (status, provider);
-            (details.attributes, details.lines) = (Some(values), lines);
-        }
+    let found = match attributes(&on, address).await? {
         Err(_) if events.is_empty() && is_complete => {
             return Err(ApiError::not_found(format_args!(
                 "resource {address:.200} in {}",
                 on.workspace.name
             )));
         }
-        Err(absence) => details.absence = Some(absence),
-    }
-    (details.address, details.has_more, details.is_indexing) =
-        (address.to_owned(), events.len() > limit, !is_complete);
+        found => found,
+    };
+    let has_more = events.len() > limit;
     events.truncate(limit);
-    details.history = history(&on.reader, address, events).await?;
-    Ok(Plain(details))
+    let shown = found.as_ref().ok();
+    Ok(Plain(ResourceDetails {
+        address: address.to_owned(),
+        attributes: shown.map(|shown| shown.values.clone()),
+        lines: shown.map(|shown| shown.lines.clone()).unwrap_or_default(),
+        provider: shown.and_then(|shown| shown.provider.clone()),
+        status: shown.and_then(|shown| shown.status.clone()),
+        absence: found.err(),
+        history: history(&on.reader, address, events).await?,
+        has_more,
+        is_indexing: !is_complete,
+    }))
 }
 
 /// The inner error says why the resource has none.
@@ -123,26 +127,27 @@ async fn history(
     let origins = origin::of_runs(reader, &Vec::from_iter(runs.values())).await?;
     // Retention may have deleted a source since.
     let document = |ResourceEvent { source, at, change }| {
-        let mut event = wire::ResourceEvent::default();
-        match source {
-            ChangeSource::Run(id) => {
-                (event.run, event.run_state) =
-                    (Some(id.to_string()), Some(RunState::Known(runs.get(&id)?.state)));
-                event.origin = origins.get(&id)?.clone();
-            }
+        let run = if let ChangeSource::Run(id) = source { Some(runs.get(&id)?) } else { None };
+        let origin = match source {
+            ChangeSource::Run(id) => origins.get(&id)?.clone(),
             ChangeSource::State(id) => {
                 let state = states.get(&id)?;
-                event.state_version = Some(id.to_string());
-                event.origin.cause =
-                    format!("State serial {}, stored by {}", state.meta.serial, state.created_by);
+                let cause = format!("State serial {}, stored by {}", state.meta.serial, state.created_by);
+                wire::RunOrigin { cause, ..wire::RunOrigin::default() }
             }
-        }
-        (event.at, event.action, event.attributes) = (at, change.action, change.attributes);
-        match change.moved_from {
-            Some(old) if old == address => event.moved_to = Some(change.address),
-            old => event.moved_from = old,
-        }
-        Some(event)
+        };
+        let has_moved_away = change.moved_from.as_deref() == Some(address);
+        Some(wire::ResourceEvent {
+            at,
+            action: change.action,
+            attributes: change.attributes,
+            moved_from: change.moved_from.filter(|_| !has_moved_away),
+            moved_to: has_moved_away.then_some(change.address),
+            run: run.map(|run| run.id.to_string()),
+            run_state: run.map(|run| RunState::Known(run.state)),
+            state_version: if let ChangeSource::State(id) = source { Some(id.to_string()) } else { None },
+            origin,
+        })
     };
     Ok(events.into_iter().filter_map(document).collect())
 }

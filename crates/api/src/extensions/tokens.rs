@@ -24,16 +24,17 @@ pub(super) async fn revoke(
     request: AuthorizedRequest<TokenRevocation>,
 ) -> Result<Plain<RevokedTokens>> {
     refuse_token_of_suspended(&reader)?;
-    let (engine, may_be_stolen, mut shown) =
-        (reader.api.engine(), !request.body.only, RevokedTokens::default());
+    let engine = reader.api.engine();
+    let may_be_stolen = !request.body.only;
     let mut others = engine.revoke_token(&token, may_be_stolen).await?;
     others.retain(|other| Credential::Stored(other.id) != token.credential());
-    if may_be_stolen {
+    let runs = if may_be_stolen {
         let holders = others.iter().map(|other| other.data.who.clone()).chain([token.holder().name()]);
-        shown.runs = runs(&reader, engine.unfinished_runs_of(&Vec::from_iter(holders)).await?);
-    }
-    shown.revoked = revoked(&reader, Some(token), others).await?;
-    Ok(Plain(shown))
+        runs(&reader, engine.unfinished_runs_of(&Vec::from_iter(holders)).await?)
+    } else {
+        Vec::new()
+    };
+    Ok(Plain(RevokedTokens { revoked: revoked(&reader, Some(token), others).await?, runs }))
 }
 
 /// A suspended user's shared tokens keep working, but must not undo the suspension or lock others out.
@@ -48,13 +49,12 @@ pub(super) fn refuse_token_of_suspended(reader: &Reader) -> Result<()> {
 
 /// Describes those of the runs that the caller may read.
 pub(super) fn runs(reader: &Reader, all: Vec<(Run, Workspace)>) -> Vec<UserRun> {
-    let document = |(run, workspace): (Run, Workspace)| {
-        let mut shown = UserRun::default();
-        reader.user.authorizer.organization_name(workspace.organization).clone_into(&mut shown.organization);
-        (shown.workspace, shown.run, shown.state) =
-            (workspace.name, run.id.to_string(), run.state.name().to_owned());
-        shown.is_discardable = lifecycle::wire::is_discardable(run.state);
-        shown
+    let document = |(run, workspace): (Run, Workspace)| UserRun {
+        organization: reader.user.authorizer.organization_name(workspace.organization).to_owned(),
+        workspace: workspace.name,
+        run: run.id.to_string(),
+        state: run.state.name().to_owned(),
+        is_discardable: lifecycle::wire::is_discardable(run.state),
     };
     all.into_iter()
         .filter(|(_, workspace)| reader.user.access(workspace).allows(Action::Read))
@@ -107,12 +107,9 @@ async fn documents(
     }
     let current = reader.user.token().map(|token| token.digest());
     let document = |token: &KnownToken| {
-        let mut shown = TokenStatus::default();
-        if let KnownToken::Stored(token) = token {
-            (shown.created_by, shown.created_at) =
-                (Some(token.data.created_by.clone()), Some(token.created_at));
-            (shown.description, shown.expires_at) = (token.data.description.clone(), token.data.expires_at);
-        }
+        let stored = if let KnownToken::Stored(token) = token { Some(token) } else { None };
+        let description = stored.map(|token| token.data.description.clone()).unwrap_or_default();
+        let expires_at = stored.and_then(|token| token.data.expires_at);
         let (kind, holder) = match token.holder() {
             Principal::Team(id) => ("team", authorizer.team(id).map(|team| team.name)),
             Principal::Organization(id) => {
@@ -122,22 +119,28 @@ async fn documents(
                 ("agent-pool", pools.iter().find(|pool| pool.id == id).map(|pool| pool.name().to_owned()))
             }
             _ if matches!(token, KnownToken::Configured { .. }) => ("config-file", None),
-            _ if shown.description == wire::SESSION_DESCRIPTION => ("session", None),
+            _ if description == wire::SESSION_DESCRIPTION => ("session", None),
             _ => ("user", None),
         };
         let status = match token.holder() {
             _ if authorizer.is_revoked(&token.credential()) => "revoked",
-            _ if shown.expires_at.is_some_and(|at| at <= engine.now()) => "expired",
+            _ if expires_at.is_some_and(|at| at <= engine.now()) => "expired",
             Principal::User(user) if !authorizer.has_access(user) => "suspended",
             _ => "valid",
         };
-        (shown.kind, shown.status) = (kind.to_owned(), status.to_owned());
-        shown.id = token.credential().to_string();
-        shown.holder = holder.unwrap_or_else(|| token.holder().name());
-        shown.last_used_at = engine.token_uses().last(token.digest());
-        shown.descendants = descendants.get(&token.credential()).cloned().unwrap_or_default();
-        shown.is_current = current == Some(token.digest());
-        shown
+        TokenStatus {
+            id: token.credential().to_string(),
+            kind: kind.to_owned(),
+            holder: holder.unwrap_or_else(|| token.holder().name()),
+            description,
+            created_by: stored.map(|token| token.data.created_by.clone()),
+            created_at: stored.map(|token| token.created_at),
+            expires_at,
+            last_used_at: engine.token_uses().last(token.digest()),
+            status: status.to_owned(),
+            descendants: descendants.get(&token.credential()).cloned().unwrap_or_default(),
+            is_current: current == Some(token.digest()),
+        }
     };
     Ok(tokens.iter().map(document).collect())
 }

@@ -41,49 +41,51 @@ pub(super) async fn unlink(on: OnDaemon, request: AuthorizedRequest<UnlinkedUser
 }
 
 fn status(engine: &Engine, authorizer: &Authorizer, tokens: &[KnownToken], name: &str) -> UserStatus {
-    let mut shown = UserStatus::default();
-    name.clone_into(&mut shown.name);
-    if let Some(user) = authorizer.config.users.get(name) {
-        shown.email = user.sign_in_address().map(str::to_owned);
-        shown.defined_at = user.defined_at.as_ref().map(ToString::to_string);
-    }
+    let user = authorizer.config.users.get(name);
     let teams = authorizer.as_if_active(name).teams_of(Principal::User(name), OrganizationId::CONFIG_FILE);
-    shown.teams = teams.into_iter().map(|team| team.name).collect();
-    if let Some(person) = authorizer.person(name)
-        && let PersonStatus::Suspended { by, at } = &person.status
-    {
-        (shown.suspended_by, shown.suspended_at) = (Some(by.clone()), Some(*at));
-    }
+    let suspension = authorizer.person(name).and_then(|person| match &person.status {
+        PersonStatus::Suspended { by, at } => Some((by.clone(), *at)),
+        _ => None,
+    });
+    let (suspended_by, suspended_at) = suspension.unzip();
     let own = tokens.iter().filter(|token| token.holder() == Principal::User(name));
-    shown.last_used_at = own.filter_map(|token| engine.token_uses().last(token.digest())).max();
-    shown
+    UserStatus {
+        name: name.to_owned(),
+        email: user.and_then(|user| user.sign_in_address()).map(str::to_owned),
+        defined_at: user.and_then(|user| user.defined_at.as_ref()).map(ToString::to_string),
+        teams: teams.into_iter().map(|team| team.name).collect(),
+        suspended_by,
+        suspended_at,
+        last_used_at: own.filter_map(|token| engine.token_uses().last(token.digest())).max(),
+    }
 }
 
 async fn access(
     OnNamedUser { reader, name, .. }: &OnNamedUser,
     revoked: Vec<Object<Token>>,
 ) -> Result<Plain<UserAccess>> {
-    let (engine, mut shown) = (reader.api.engine(), UserAccess::default());
+    let engine = reader.api.engine();
     let authorizer = engine.authorizer();
-    shown.user = status(engine, &authorizer, &authorizer.all_tokens(), name);
-    shown.tokens = tokens::revocable(reader, Some(name)).await?;
-    shown.revoked = tokens::revoked(reader, None, revoked).await?;
-    let Dependents { locked, runs, rules } = engine.dependents_of(name).await?;
+    let Dependents { mut locked, runs, rules } = engine.dependents_of(name).await?;
     // An organization's token owns only that organization.
-    for workspace in locked.into_iter().filter(|workspace| reader.user.access(workspace).allows(Action::Read))
-    {
-        let mut lock = UserLock::default();
-        authorizer.organization_name(workspace.organization).clone_into(&mut lock.organization);
-        (lock.workspace, lock.reason) =
-            (workspace.name, workspace.lock.map(|lock| lock.reason).unwrap_or_default());
-        shown.locks.push(lock);
-    }
-    shown.runs = tokens::runs(reader, runs);
-    for engine::ShortRule { name, count, approvers, workspaces } in rules {
-        let mut rule = ShortRule::default();
-        (rule.name, rule.count, rule.workspaces) = (name, count, workspaces);
-        rule.approvers = approvers.into_iter().collect();
-        shown.rules.push(rule);
-    }
-    Ok(Plain(shown))
+    locked.retain(|workspace| reader.user.access(workspace).allows(Action::Read));
+    let locks = locked.into_iter().map(|workspace| UserLock {
+        organization: authorizer.organization_name(workspace.organization).to_owned(),
+        workspace: workspace.name,
+        reason: workspace.lock.map(|lock| lock.reason).unwrap_or_default(),
+    });
+    let rule = |engine::ShortRule { name, count, approvers, workspaces }| ShortRule {
+        name,
+        count,
+        approvers: approvers.into_iter().collect(),
+        workspaces,
+    };
+    Ok(Plain(UserAccess {
+        user: status(engine, &authorizer, &authorizer.all_tokens(), name),
+        locks: locks.collect(),
+        runs: tokens::runs(reader, runs),
+        rules: rules.into_iter().map(rule).collect(),
+        tokens: tokens::revocable(reader, Some(name)).await?,
+        revoked: tokens::revoked(reader, None, revoked).await?,
+    }))
 }

@@ -22,11 +22,11 @@ pub(super) async fn visible(reader: &Reader, id: OrganizationId) -> Result<Vec<W
 }
 
 fn notice(workspace: &Workspace) -> WorkspaceNotice {
-    let mut notice = WorkspaceNotice::default();
-    notice.id = workspace.id.to_string();
-    notice.name.clone_from(&workspace.name);
-    notice.held = workspace.hold_reason().is_some();
-    notice.resource_count = workspace.orphaned.and_then(store::Resources::count);
-    notice.message = workspace.notice().unwrap_or_default();
-    notice
+    WorkspaceNotice {
+        id: workspace.id.to_string(),
+        name: workspace.name.clone(),
+        held: workspace.hold_reason().is_some(),
+        resource_count: workspace.orphaned.and_then(store::Resources::count),
+        message: workspace.notice().unwrap_or_default(),
+    }
 }

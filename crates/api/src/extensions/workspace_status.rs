@@ -63,12 +63,10 @@ struct Evidence<'e> {
 fn status(
     Evidence { unrepaired, last_apply, paused_by, misses_pushes, branch, last_plan }: &Evidence<'_>,
 ) -> WorkspaceStatus {
-    let new = |currency, remark: &str, run: Option<&Run>| {
-        let mut status = WorkspaceStatus::default();
-        status.currency = currency;
-        remark.clone_into(&mut status.remark);
-        status.run = run.map(|run| run.id.to_string());
-        status
+    let new = |currency, remark: &str, run: Option<&Run>| WorkspaceStatus {
+        currency,
+        remark: remark.to_owned(),
+        run: run.map(|run| run.id.to_string()),
     };
     if unrepaired.is_some() {
         return new(Currency::PartlyApplied, "an apply did not finish", *unrepaired);

@@ -139,7 +139,8 @@ async fn waive(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accepte
 
 async fn commits(on: OnRun, _: AuthorizedRequest) -> Result<Plain<UnappliedCommits>> {
     let watcher::Unapplied { commits, has_more } = on.reader.api.watcher().unapplied_commits(&on.run).await?;
-    Ok(Plain(UnappliedCommits::new(commits, has_more)))
+    let commits = commits.into_iter().map(|(sha, subject)| wire::CommitSubject { sha, subject }).collect();
+    Ok(Plain(UnappliedCommits { commits, has_more }))
 }
 
 async fn events(on: OnRun, request: AuthorizedRequest) -> Result<Many<RunEventAttributes>> {

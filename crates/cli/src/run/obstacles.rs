@@ -40,7 +40,7 @@ pub(super) fn section(overrides: &[RunOverride], paint: Paint) -> String {
 /// Lists the commits that `action` ships.
 pub(super) fn shipped(
     action: &str,
-    UnappliedCommits { commits, has_more, .. }: &UnappliedCommits,
+    UnappliedCommits { commits, has_more }: &UnappliedCommits,
     paint: Paint,
 ) -> String {
     let mut text = paint.with(paint::HEADING, &format!("{action} ships these commits")) + "\n";

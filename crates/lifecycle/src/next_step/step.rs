@@ -12,7 +12,6 @@ pub const QUEUED: &str = "Queued";
 /// What happens next to a run, as one reader should be told.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct NextStep {
     /// Who acts next.
     pub turn: Turn,
@@ -39,7 +38,6 @@ pub struct NextStep {
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Turn {
     /// The reader can act.
     You,
@@ -58,7 +56,6 @@ pub enum Turn {
 /// The one thing that a reader is offered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Offer {
     /// Confirm the plan, which starts the apply.
     Apply,

@@ -7,9 +7,7 @@ use serde_json::json;
 use wire::KeyRotation;
 
 pub(super) async fn rotate_key(revoke: bool, context: &Context) -> Result<Exit, Failure> {
-    let mut rotation = KeyRotation::default();
-    rotation.revoke = revoke;
-    let keys = context.client.rotate_identity_key(&rotation).await?;
+    let keys = context.client.rotate_identity_key(&KeyRotation { revoke }).await?;
     if context.output.json {
         context.output.document(&json!(keys), false)?;
         return Ok(Exit::Success);

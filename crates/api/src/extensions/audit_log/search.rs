@@ -89,8 +89,8 @@ pub(in crate::extensions) async fn list(
     } else {
         filter.workspace
     };
-    let (mut before, mut page): (Option<AuditCursor>, _) =
-        (parameter(query, "before")?, AuditSentences::default());
+    let mut before: Option<AuditCursor> = parameter(query, "before")?;
+    let mut page = AuditSentences { entries: Vec::new(), next: None };
     for _ in 0..MAX_BATCHES {
         let mut entries = store.newest_audit_entries(before, until, mentioned, BATCH_SIZE).await?;
         entries.retain(|entry| since.is_none_or(|since| entry.cursor.at >= since));

@@ -23,9 +23,7 @@ pub(super) struct Names<'a> {
 }
 
 fn phrase(kind: Kind, text: impl Into<String>) -> AuditPhrase {
-    let mut phrase = AuditPhrase::default();
-    (phrase.kind, phrase.text) = (kind, text.into());
-    phrase
+    AuditPhrase { text: text.into(), kind, run: None }
 }
 
 fn words(text: impl Into<String>) -> Vec<AuditPhrase> {
@@ -64,7 +62,7 @@ impl Names<'_> {
                 AuditTopic::Settings
             }
         };
-        AuditSentence::new(line, topic, phrases)
+        AuditSentence { line, topic, phrases }
     }
 
     fn actor(&self, actor: &str) -> Vec<AuditPhrase> {

@@ -74,13 +74,10 @@ pub(super) async fn retry(
             let event = audit_event(&on, "/api/v2/runs", "/api/v2/runs".to_owned(), None);
             store::audited(event, Box::pin(engine.retry_in_change(user, run.id))).await.0
         };
-        let mut result = RetryResult::default();
-        match Box::pin(retried).await {
-            Ok(run) => result.queued = Some(run.id.to_string()),
-            Err(refusal) => result.error = Some(message(&on, refusal)),
-        }
-        result.id = selected.id;
-        results.push(result);
+        results.push(match Box::pin(retried).await {
+            Ok(run) => RetryResult { id: selected.id, queued: Some(run.id.to_string()), error: None },
+            Err(refusal) => RetryResult { id: selected.id, queued: None, error: Some(message(&on, refusal)) },
+        });
     }
     Ok(Plain(results))
 }

@@ -34,13 +34,13 @@ pub(super) async fn remedies(on: InChange, _: AuthorizedRequest) -> Result<Plain
             .authorize_on(on.reader.user.principal(), run, &workspaces[&run.workspace], action)
             .is_ok()
     };
-    let mut remedies = Remedies::default();
-    remedies.can_retry = runs.iter().any(|run| run.was_unsuccessful() && may(run, Action::QueueRun));
-    remedies.can_cancel = runs.iter().any(|run| !run.state.is_final() && may(run, Action::Cancel));
     let has_applied_code =
         |run: &&Run| run.has_launched_apply() && !run.facts.destroy && !run.options.plan.refresh_only;
-    remedies.can_undo = runs.iter().filter(has_applied_code).any(|run| may(run, Action::QueueRun));
-    Ok(Plain(remedies))
+    Ok(Plain(Remedies {
+        can_retry: runs.iter().any(|run| run.was_unsuccessful() && may(run, Action::QueueRun)),
+        can_cancel: runs.iter().any(|run| !run.state.is_final() && may(run, Action::Cancel)),
+        can_undo: runs.iter().filter(has_applied_code).any(|run| may(run, Action::QueueRun)),
+    }))
 }
 
 pub(super) async fn preview(on: InChange, _: AuthorizedRequest) -> Result<Plain<Undo>> {
@@ -76,10 +76,10 @@ pub(super) async fn queue(on: InChange, request: AuthorizedRequest<UndoRequest>)
 }
 
 fn document(change: Option<ChangeId>, parts: Vec<Part>) -> Undo {
-    let mut undo = Undo::default();
-    undo.change = change.map(|change| change.to_string());
-    undo.steps = parts.into_iter().map(|part| part.step).collect();
-    undo
+    Undo {
+        change: change.map(|change| change.to_string()),
+        steps: parts.into_iter().map(|part| part.step).collect(),
+    }
 }
 
 /// Otherwise the change could go on to reach further workspaces, or hold the queue ahead of its undo.
@@ -141,17 +141,21 @@ async fn parts(on: &InChange, names: Option<&[String]>) -> Result<Vec<Part>> {
     let mut parts = Vec::new();
     for (id, _) in engine.dependents_among(&first.keys().copied().collect()).await? {
         let Some(run) = first.remove(&id) else { continue };
-        let (workspace, unapplied, mut step) =
-            (&workspaces[&id], unapplied.remove(&id).unwrap_or_default(), UndoStep::default());
-        (step.workspace, step.run, step.stops) =
-            (workspace.name.clone(), run.id.to_string(), !unapplied.is_empty());
-        match Box::pin(engine.restoration(on.reader.user.principal(), &run, workspace)).await? {
-            Ok(found) => {
-                (step.restores, step.commit, step.also_undoes) =
-                    (Some(found.run.to_string()), found.commit, found.others)
-            }
-            Err(why) => step.left_out = Some(why),
-        }
+        let workspace = &workspaces[&id];
+        let unapplied = unapplied.remove(&id).unwrap_or_default();
+        let restoration = Box::pin(engine.restoration(on.reader.user.principal(), &run, workspace)).await?;
+        let found = restoration.as_ref().ok();
+        let step = UndoStep {
+            workspace: workspace.name.clone(),
+            run: run.id.to_string(),
+            restores: found.map(|found| found.run.to_string()),
+            commit: found.and_then(|found| found.commit.clone()),
+            also_undoes: found.map(|found| found.others.clone()).unwrap_or_default(),
+            left_out: restoration.err(),
+            stops: !unapplied.is_empty(),
+            queued: None,
+            error: None,
+        };
         parts.push(Part { run, unapplied, step });
     }
     Ok(parts)

@@ -90,7 +90,7 @@ pub(super) fn of<'m>(members: &'m [Member<'m>]) -> Parts<'m> {
             Turn::Others => parts.for_others.push(group),
             Turn::Problem => parts.needs_attention.push(group),
             Turn::Done => parts.applied.push(group),
-            _ => parts.in_progress.push(group),
+            Turn::Daemon => parts.in_progress.push(group),
         }
     }
     let oldest = |group: &Group<'_>| group.first().map(|lead| lead.run.seq);

@@ -64,20 +64,17 @@ fn describe(lead: &Member<'_>, group: &Group<'_>, origin: &RunOrigin) -> Overvie
     let has_failed = lead.run.state.is_final();
     let (own, others): (Group<'_>, Group<'_>) =
         group.iter().partition(|member| member.run.state.is_final() == has_failed);
-    let mut item = OverviewItem::default();
-    item.turn = lead.step.turn;
-    item.status.clone_from(&lead.step.status);
-    item.title = lifecycle::wire::title(&title(lead.run), &lead.run.created_by);
+    let mut title = lifecycle::wire::title(&title(lead.run), &lead.run.created_by);
     if own.iter().all(|member| member.run.facts.destroy) {
-        item.title.insert_str(0, "Destroy: ");
+        title.insert_str(0, "Destroy: ");
     }
-    item.cause = match &origin.authors[..] {
+    let cause = match &origin.authors[..] {
         authors @ [_, ..] if matches!(lead.run.facts.cause, RunCause::Push | RunCause::PullRequest) => {
             format!("{} by {}", origin.cause, text::some_listed(authors, MAX_NAMED, "and"))
         }
         _ => origin.cause.clone(),
     };
-    item.detail = match item.turn {
+    let detail = match lead.step.turn {
         Turn::Done => consent(&own),
         Turn::Problem if has_failed => failure(lead, &own, others.len()),
         Turn::Daemon if own.len() > 1 && (lead.is_running() || lead.step.is_queued()) => activity(&own),
@@ -88,14 +85,22 @@ fn describe(lead: &Member<'_>, group: &Group<'_>, origin: &RunOrigin) -> Overvie
     named.sort_by_key(|member| {
         (!member.is_running(), member.is_running() && member.is_fetching(), member.workspace)
     });
-    item.workspaces = named.iter().take(MAX_NAMED).map(|member| member.workspace.to_owned()).collect();
-    item.workspace_count = own.len();
-    item.change = lead.run.options.change.map(|id| id.to_string());
-    item.run = (own.len() == 1).then(|| lead.run.id.to_string());
-    item.counts = own.iter().filter_map(|member| plan_counts(member.run)).reduce(add);
     let times = own.iter().map(|member| member.run.state_changed_at);
-    item.since = if has_failed { times.max() } else { times.min() };
-    item
+    OverviewItem {
+        turn: lead.step.turn,
+        status: lead.step.status.clone(),
+        title,
+        cause,
+        detail,
+        workspaces: named.iter().take(MAX_NAMED).map(|member| member.workspace.to_owned()).collect(),
+        workspace_count: own.len(),
+        change: lead.run.options.change.map(|id| id.to_string()),
+        run: (own.len() == 1).then(|| lead.run.id.to_string()),
+        counts: own.iter().filter_map(|member| plan_counts(member.run)).reduce(add),
+        since: if has_failed { times.max() } else { times.min() },
+        runs_done: 0,
+        runs: 0,
+    }
 }
 
 /// Says who let applied runs through.

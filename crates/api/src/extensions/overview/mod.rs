@@ -48,24 +48,33 @@ pub(super) async fn show(
     runs.retain(|run| !(run.state.is_final() && run.error.is_some() && is_removed(run)));
     let members = Box::pin(examine(&reader, &runs, &workspaces)).await?;
 
-    let mut overview = Overview::default();
-    overview.workspaces = store.count_workspaces(&visible).await?.iter().map(|(_, count)| count).sum();
-    (overview.slots_held, overview.slots) = reader.api.engine().execution_slots();
-    overview.queued = members.iter().filter(|member| member.step.is_queued()).count();
+    let (slots_held, slots) = reader.api.engine().execution_slots();
     let Parts { for_you, in_progress, needs_attention, for_others, mut applied } = groups::of(&members);
     applied.truncate(RECENT_CHANGES);
-    for (list, groups) in [
-        (&mut overview.for_you, for_you),
-        (&mut overview.in_progress, in_progress),
-        (&mut overview.needs_attention, needs_attention),
-        (&mut overview.for_others, for_others),
-        (&mut overview.recently_applied, applied),
-    ] {
-        list.total = groups.len();
-        list.items = Box::pin(items::of(&reader, id, &groups[..limit.min(groups.len())])).await?;
-    }
+    let mut overview = Overview {
+        workspaces: store.count_workspaces(&visible).await?.iter().map(|(_, count)| count).sum(),
+        slots_held,
+        slots,
+        queued: members.iter().filter(|member| member.step.is_queued()).count(),
+        for_you: list(&reader, id, &for_you, limit).await?,
+        in_progress: list(&reader, id, &in_progress, limit).await?,
+        needs_attention: list(&reader, id, &needs_attention, limit).await?,
+        for_others: list(&reader, id, &for_others, limit).await?,
+        recently_applied: list(&reader, id, &applied, limit).await?,
+    };
     add_problems(&reader, id, &mut overview.needs_attention, limit).await?;
     Ok(Plain(overview))
+}
+
+/// Describes the first `limit` groups, and counts them all.
+async fn list(
+    reader: &Reader,
+    organization: OrganizationId,
+    groups: &[groups::Group<'_>],
+    limit: usize,
+) -> Result<OverviewList> {
+    let items = Box::pin(items::of(reader, organization, &groups[..limit.min(groups.len())])).await?;
+    Ok(OverviewList { items, total: groups.len() })
 }
 
 /// The newest applies. One whose hook failed is a problem until the next apply, and is then left out.

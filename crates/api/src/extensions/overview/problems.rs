@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use lifecycle::id::OrganizationId;
-use wire::{DriftStatus, OverviewItem};
+use wire::{DriftStatus, OverviewItem, Turn};
 
 use super::super::{auto_apply_pauses, interruptions, workspace_notices};
 use super::items::MAX_NAMED;
@@ -12,13 +12,21 @@ use crate::jsonapi::Result;
 use crate::reader::Reader;
 
 fn problem(status: &str, title: String, detail: String, workspace: &str) -> OverviewItem {
-    let mut item = OverviewItem::default();
-    status.clone_into(&mut item.status);
-    item.title = title;
-    item.detail = detail;
-    item.workspaces = vec![workspace.to_owned()];
-    item.workspace_count = 1;
-    item
+    OverviewItem {
+        turn: Turn::Problem,
+        status: status.to_owned(),
+        title,
+        cause: String::new(),
+        detail,
+        workspaces: vec![workspace.to_owned()],
+        workspace_count: 1,
+        change: None,
+        run: None,
+        counts: None,
+        since: None,
+        runs_done: 0,
+        runs: 0,
+    }
 }
 
 pub(super) async fn interruptions(
