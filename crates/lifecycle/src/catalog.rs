@@ -87,22 +87,8 @@ macro_rules! catalog {
     };
 }
 
-/// The blocker of a plan whose repository cannot be checked for newer commits.
-pub const REPOSITORY_UNREACHABLE: Description = Description {
-    code: "repository-unreachable",
-    cleared_by: ClearedBy::Operator,
-    summary: "the repository cannot be fetched",
-    remedy: "`signalbox vcs sync` tries again, and shows the error. To apply without checking for newer commits, use `signalbox run override {run} repository-unreachable --reason TEXT`.",
-};
-
-/// The description of every blocker.
-pub fn blockers() -> impl Iterator<Item = Description> {
-    BlockerKind::ALL.iter().map(|kind| kind.description()).chain([REPOSITORY_UNREACHABLE])
-}
-
 catalog! {
-    /// The kinds of [`Blocker`](crate::readiness::Blocker) that the `client` crate names. Programs may match them exhaustively,
-    /// so a further blocker is a constant, which [`blockers`] lists.
+    /// The kinds of [`Blocker`](crate::readiness::Blocker).
     BlockerKind {
         Conflict: "config-conflict", Operator, "the config file has a conflict, or names a missing workspace",
             "Correct the config file; `signalbox config diff` shows the conflict.";
@@ -136,6 +122,8 @@ catalog! {
             "Wait, or start an agent in the pool.";
         Slot: "slot", Daemon, "all slots are in use",
             "Wait, or raise `max_concurrent_runs`, `max_concurrent_fetches` or `max_concurrent_policy_checks`.";
+        Fetch: "repository-unreachable", Operator, "the repository cannot be fetched",
+            "`signalbox vcs sync` tries again, and shows the error. To apply without checking for newer commits, use `signalbox run override {run} repository-unreachable --reason TEXT`.";
     }
 }
 

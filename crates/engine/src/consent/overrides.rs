@@ -3,7 +3,7 @@
 use authz::Principal;
 use config::OWNERS;
 use lifecycle::access::Action;
-use lifecycle::catalog::{self, ReasonKind};
+use lifecycle::catalog::{BlockerKind, ReasonKind};
 use lifecycle::id::RunId;
 use lifecycle::obstacle::Obstacle;
 use lifecycle::queue::{ForceExecuteError, is_applying, runs_to_preempt};
@@ -64,7 +64,7 @@ impl Obstructed<'_> {
             codes if codes.is_empty() => format!("{id} has nothing to override"),
             codes => format!("{id} has {}", text::listed(&codes, "and")),
         };
-        let blockers = catalog::blockers().map(|blocker| blocker.code);
+        let blockers = BlockerKind::ALL.iter().map(|kind| kind.description().code);
         let reasons = ReasonKind::ALL.iter().map(|kind| kind.description().code);
         let is_known =
             blockers.chain(reasons).chain(Obstacle::FAILURES.map(|(code, _)| code)).any(|one| one == code);

@@ -4,7 +4,7 @@ use std::fmt;
 
 use jiff::Timestamp;
 
-use crate::catalog::{BlockerKind, Description, REPOSITORY_UNREACHABLE};
+use crate::catalog::{BlockerKind, Description};
 use crate::controls::Freeze;
 use crate::id::RunId;
 use crate::slots::{Pool, SlotUsage};
@@ -138,7 +138,7 @@ impl Blocker {
             Self::Run { .. } => BlockerKind::EarlierRun,
             Self::Lock(_) => BlockerKind::Lock,
             Self::Freeze(_) => BlockerKind::Freeze,
-            Self::Fetch => return REPOSITORY_UNREACHABLE,
+            Self::Fetch => BlockerKind::Fetch,
             Self::Space(_) => BlockerKind::Space,
             Self::RecordingPush => BlockerKind::RecordingPush,
             Self::Launcher(_) | Self::Agent { .. } => BlockerKind::Agent,

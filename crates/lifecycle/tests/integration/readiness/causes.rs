@@ -51,6 +51,7 @@ fn block(kind: BlockerKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSnap
         BlockerKind::RecordingPush      => ([0, 1, 1, 0, 1, 1, 0, 0], workspace.is_recording_push = true),
         BlockerKind::Agent              => ([1, 1, 1, 1, 1, 1, 1, 1], offer(run)),
         BlockerKind::Slot               => ([1, 1, 1, 1, 1, 1, 1, 1], run.slots = Some(FULL)),
+        BlockerKind::Fetch              => ([1, 1, 1, 1, 1, 1, 1, 1], lose_repository(run)),
     };
     row
 }
@@ -67,6 +68,11 @@ fn hold_first(workspace: &mut WorkspaceSnapshot, run: &mut RunSnapshot) {
 /// Only a run that can be applied gets this far.
 fn freeze(run: &mut RunSnapshot) {
     (run.entry.state, run.controls.freezes) = (State::Applying(Work::Queued), vec![Freeze::default()]);
+}
+
+fn lose_repository(run: &mut RunSnapshot) {
+    run.entry.state = State::Applying(Work::Queued);
+    run.is_repository_unreachable = true;
 }
 
 fn offer(run: &mut RunSnapshot) {
@@ -89,19 +95,6 @@ fn each_blocker_blocks_the_causes_in_its_row() {
                 matches!(kind, BlockerKind::Agent | BlockerKind::Slot | BlockerKind::Recovery);
             assert_eq!(found.may_take_slot(), !is_blocked || needs_capacity, "{kind:?} {cause:?}");
         }
-    }
-}
-
-#[test]
-fn unreachable_repository_blocks_every_apply() {
-    for cause in CAUSES {
-        let (workspace, mut run) = unblocked(*cause, State::Applying(Work::Queued));
-        run.is_repository_unreachable = true;
-
-        let found = readiness::of(&workspace, &run);
-
-        assert!(!found.may_take_slot(), "{cause:?}");
-        assert_eq!(found.blockers, [readiness::Blocker::Fetch], "{cause:?}");
     }
 }
 

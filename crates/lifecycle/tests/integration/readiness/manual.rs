@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use lifecycle::catalog::{self, Description, ReasonKind};
+use lifecycle::catalog::{BlockerKind, Description, ReasonKind};
 use lifecycle::confirmation::Force;
 
 const MARKER: &str = "<!-- Generated from crates/lifecycle/src/catalog.rs by `just snapshots`. -->\n";
@@ -17,7 +17,7 @@ fn tables() -> String {
     let mut text = "\n## Blockers\n\nA blocker keeps the run's next stage from starting.\n\n\
         | Code | Meaning | Cleared by | What to do |\n|---|---|---|---|\n"
         .to_owned();
-    for description in catalog::blockers() {
+    for description in BlockerKind::ALL.iter().map(|kind| kind.description()) {
         text += &row(description, &format!(" {} |", description.cleared_by.as_str()));
     }
     for force in [Force::Unauthorized, Force::Always, Force::OverSettings, Force::Advisory] {
@@ -63,7 +63,7 @@ fn manual_lists_every_reason() {
 
 #[test]
 fn codes_are_unique() {
-    let blockers = catalog::blockers().map(|blocker| blocker.code);
+    let blockers = BlockerKind::ALL.iter().map(|kind| kind.description().code);
     let codes: Vec<_> = blockers.chain(ReasonKind::ALL.iter().map(|kind| kind.description().code)).collect();
     assert_eq!(codes.iter().collect::<HashSet<_>>().len(), codes.len());
 }
