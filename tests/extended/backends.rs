@@ -1,6 +1,6 @@
 //! Each workspace uses its own state, and an apply must leave that state complete.
 
-use client::{NewRun, Run, RunExtras, Stage};
+use client::{NewRun, Run, Stage};
 
 use crate::page::Visitor;
 use crate::support::{Setup, World, auto_apply};
@@ -74,10 +74,9 @@ async fn backend_outputs_and_unlock_require_permission() {
     let pulled = world.cli("reader").args(["state", "pull", "one"]).output().unwrap();
     assert!(String::from_utf8_lossy(&pulled.stderr).contains("first.tfstate"), "{pulled:?}");
 
-    let (run, mut extras) = (NewRun { plan_only: Some(true), ..NewRun::default() }, RunExtras::default());
-    extras.force_unlock = Some("1234".into());
-    assert!(world.client("operator").create_run_with(&id, &run, &extras).await.is_err());
-    assert!(world.client("admin").create_run_with(&id, &run, &extras).await.is_ok());
+    let run = NewRun { plan_only: Some(true), force_unlock: Some("1234".into()), ..NewRun::default() };
+    assert!(world.client("operator").create_run(&id, &run).await.is_err());
+    assert!(world.client("admin").create_run(&id, &run).await.is_ok());
 }
 
 #[tokio::test]

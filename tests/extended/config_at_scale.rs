@@ -53,7 +53,8 @@ async fn included_file_changes_trigger_reload() {
     has_workspaces(&world, &["a", "b-x", "b-y"]).await;
     std::fs::remove_file(world.path().join("conf.d/b.hcl")).unwrap();
     wait_for("the workspaces are removed", async || {
-        let diff = world.client("owner").config_diff(&wire::ConfigDiffRequest::default()).await.unwrap();
+        let diff =
+            world.client("owner").config_preview(&wire::ConfigDiffRequest::default()).await.unwrap().diff;
         diff.changes.is_empty().then_some(())
     })
     .await;

@@ -68,9 +68,9 @@ async fn config_file_sets_trigger_auto_apply_and_forbids_destroys() {
 
 /// Queues a run of `net` that belongs to a change.
 async fn queue_in_change(world: &World) -> client::Run {
-    let (id, mut extras) = (world.workspace("net").await.resource.id, client::RunExtras::default());
-    extras.change_key = Some("notified".into());
-    world.client("operator").create_run_with(&id, &client::NewRun::default(), &extras).await.unwrap()
+    let id = world.workspace("net").await.resource.id;
+    let new = client::NewRun { change_key: Some("notified".into()), ..client::NewRun::default() };
+    world.client("operator").create_run(&id, &new).await.unwrap()
 }
 
 #[tokio::test]

@@ -4,10 +4,7 @@
 use std::collections::BTreeMap;
 
 use apply_progress::ApplyProgress;
-use client::{
-    CheckedSet, LabeledWorkspace, LockedBy, PlanOptions, PolicyCheck, ResourceCounts, Run, RunEvent,
-    TaskStage,
-};
+use client::{CheckedSet, LockedBy, PlanOptions, PolicyCheck, ResourceCounts, Run, RunEvent, TaskStage};
 use jiff::Timestamp;
 use review::Review;
 use review::edits::Edits;
@@ -392,10 +389,7 @@ struct InterruptionJson<'a> {
 }
 
 impl<'a> WorkspaceJson<'a> {
-    pub(crate) fn new(
-        LabeledWorkspace { workspace, project, tags, .. }: &'a LabeledWorkspace,
-        warnings: &'a Warnings,
-    ) -> Self {
+    pub(crate) fn new(workspace: &'a client::Workspace, warnings: &'a Warnings) -> Self {
         let notice = warnings.notice(&workspace.id);
         let (user, run) = match &workspace.locked_by {
             Some(LockedBy::User(name)) => (Some(name.as_str()), None),
@@ -420,8 +414,8 @@ impl<'a> WorkspaceJson<'a> {
             created_at: workspace.created_at,
             latest_change_at: workspace.latest_change_at,
             drift: SnakeCase(&workspace.signalbox.drift),
-            project,
-            tags,
+            project: &workspace.project,
+            tags: &workspace.tags,
             defined_at: workspace.signalbox.defined_at.as_deref(),
             removed_at: workspace.signalbox.removed_at,
             held: notice.is_some_and(|notice| notice.held),

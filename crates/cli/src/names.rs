@@ -55,13 +55,13 @@ pub(crate) async fn applied_run_id(meant: &str, context: &Context) -> Result<Str
     if meant == LATEST || meant.starts_with("run-") || SELECTORS.contains(&meant) {
         return run_id(meant, context).await;
     }
-    let filter =
-        RunFilter { workspace_id: Some(workspace(meant, context).await?.id.clone()), ..RunFilter::default() };
     let operations = ["plan_and_apply", "save_plan", "empty_apply", "destroy"].map(str::to_owned).into();
-    let newest = context
-        .client
-        .search_runs(&filter, &RunSearch { operations, ..RunSearch::default() }, 1, PAGE_SIZE)
-        .await?;
+    let filter = RunFilter {
+        workspace_id: Some(workspace(meant, context).await?.id.clone()),
+        statuses: Vec::new(),
+        search: RunSearch { operations, ..RunSearch::default() },
+    };
+    let newest = context.client.runs(&filter, 1, PAGE_SIZE).await?;
     match newest.items.into_iter().find(|run| run.status_timestamps.contains_key("applying-at")) {
         Some(run) => Ok(run.resource.id),
         None => Err(Failure::refused(

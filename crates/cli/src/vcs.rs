@@ -27,10 +27,7 @@ pub(crate) async fn run(command: VcsCommand, context: &Context) -> Result<Exit, 
         }
         VcsCommand::Plan { workspace, number, commit, refresh } => {
             let id = &names::workspace(&workspace.workspace, context).await?.id;
-            let run = match refresh {
-                true => client.plan_pull_request_with_refresh(id, number, commit.as_deref()).await?,
-                false => client.plan_pull_request(id, number, commit.as_deref()).await?,
-            };
+            let run = client.plan_pull_request(id, number, commit.as_deref(), refresh).await?;
             print_queued(&run, context)?;
         }
         VcsCommand::Approve { workspace, number, commit } => {

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use client::{LabeledWorkspace, LockedBy, Workspace, WorkspaceFilter, WorkspaceSource};
+use client::{LockedBy, Workspace, WorkspaceFilter, WorkspaceSource};
 use jiff::Timestamp;
 use serde_json::json;
 
@@ -27,15 +27,14 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
                 tokio::join!(find(&filter, project.as_deref(), context), Box::pin(Warnings::load(client)));
             let mut found = found?;
             found.sort_by(|one, other| {
-                let [one, other] = [&one.workspace, &other.workspace]
-                    .map(|row| (row.name.as_str(), row.current_run.as_deref()));
+                let [one, other] = [one, other].map(|row| (row.name.as_str(), row.current_run.as_deref()));
                 sort.compare(one, other)
             });
             list(&found, &warnings?, is_filtered, context)
         }
         WorkspaceCommand::Show { workspace } => {
             let found = names::workspace(&workspace.workspace, context).await?;
-            show(&client.labeled_workspace(&found.id).await?, &Warnings::load(client).await?, context).await
+            show(&found, &Warnings::load(client).await?, context).await
         }
         WorkspaceCommand::Create { name, options } => {
             done(&workspaces::create(name, &options, context).await?, "created", context).await
@@ -75,7 +74,7 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
 
 async fn done(workspace: &Workspace, what: &str, context: &Context) -> Result<(), Failure> {
     if context.output.json {
-        let workspace = context.client.labeled_workspace(&workspace.id).await?;
+        let workspace = context.client.workspace(&workspace.name).await?;
         let warnings = Warnings::load(&context.client).await?;
         return context.output.document(&WorkspaceJson::new(&workspace, &warnings), false);
     }
@@ -86,23 +85,24 @@ pub(super) async fn find(
     filter: &WorkspaceFilter,
     project: Option<&str>,
     context: &Context,
-) -> Result<Vec<LabeledWorkspace>, Failure> {
-    let project = match project {
+) -> Result<Vec<Workspace>, Failure> {
+    let project_id = match project {
         Some(name) => Some(names::project_id(name, context).await?),
         None => None,
     };
+    let filter = WorkspaceFilter { project_id, ..filter.clone() };
     let (mut all, mut next) = (Vec::new(), Some(1));
     while let Some(number) = next {
-        let page = context.client.labeled_workspaces(filter, project.as_deref(), number, 100).await?;
+        let page = context.client.workspaces(&filter, number, 100).await?;
         next = page.next_page().filter(|next| *next > number);
         all.extend(page.items);
     }
-    all.sort_by(|a, b| a.workspace.name.cmp(&b.workspace.name));
+    all.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(all)
 }
 
 fn list(
-    workspaces: &[LabeledWorkspace],
+    workspaces: &[Workspace],
     warnings: &Warnings,
     is_filtered: bool,
     context: &Context,
@@ -132,13 +132,13 @@ fn list(
 }
 
 fn list_text(
-    workspaces: &[LabeledWorkspace],
+    workspaces: &[Workspace],
     warnings: &Warnings,
     now: Timestamp,
     width: Option<usize>,
     paint: Paint,
 ) -> String {
-    let checks_drift = workspaces.iter().any(|one| one.workspace.signalbox.drift.is_some());
+    let checks_drift = workspaces.iter().any(|one| one.signalbox.drift.is_some());
     let mut table = Table::new([
         "NAME",
         "STATE",
@@ -150,7 +150,7 @@ fn list_text(
         "PROJECT",
         "TAGS",
     ]);
-    for LabeledWorkspace { workspace, project, tags, .. } in workspaces {
+    for workspace in workspaces {
         let run = workspace.current_run.as_deref();
         let locked_by = match &workspace.locked_by {
             Some(LockedBy::User(name)) => terminal::line(name),
@@ -172,16 +172,16 @@ fn list_text(
                 || String::new().into(),
                 |drift| Cell::styled(drift.status.as_str(), paint::drift(drift.status)),
             ),
-            terminal::line(project).into(),
-            terminal::line(&tags.join(", ")).into(),
+            terminal::line(&workspace.project).into(),
+            terminal::line(&workspace.tags.join(", ")).into(),
         ]);
     }
     table.render(width, paint)
 }
 
-async fn show(workspace: &LabeledWorkspace, warnings: &Warnings, context: &Context) -> Result<(), Failure> {
-    let (output, settings) = (context.output, context.client.file_settings(&workspace.workspace.id).await?);
-    let governance = if_supported(context.client.governance(&workspace.workspace.id).await)?;
+async fn show(workspace: &Workspace, warnings: &Warnings, context: &Context) -> Result<(), Failure> {
+    let (output, settings) = (context.output, context.client.file_settings(&workspace.id).await?);
+    let governance = if_supported(context.client.governance(&workspace.id).await)?;
     if output.json {
         let mut shape = json!(WorkspaceJson::new(workspace, warnings));
         shape["file_settings"] = json!(settings);
@@ -189,9 +189,7 @@ async fn show(workspace: &LabeledWorkspace, warnings: &Warnings, context: &Conte
         return output.document(&shape, false);
     }
     let mut text = show_text(workspace, warnings, Timestamp::now(), output.paint);
-    text.extend(
-        governance.map(|all| super::governance::sections(&workspace.workspace.name, &all, output.paint)),
-    );
+    text.extend(governance.map(|all| super::governance::sections(&workspace.name, &all, output.paint)));
     for (title, settings) in settings.sections() {
         let mut table = Table::new([title, ""]);
         settings
@@ -202,12 +200,7 @@ async fn show(workspace: &LabeledWorkspace, warnings: &Warnings, context: &Conte
     output.print(&text)
 }
 
-fn show_text(
-    LabeledWorkspace { workspace, project, tags, .. }: &LabeledWorkspace,
-    warnings: &Warnings,
-    now: Timestamp,
-    paint: Paint,
-) -> String {
+fn show_text(workspace: &Workspace, warnings: &Warnings, now: Timestamp, paint: Paint) -> String {
     let mut text = paint.with(paint::HEADING, &terminal::line(&workspace.name)) + "\n";
     let mut field = |name: &str, value: &str| {
         if !value.is_empty() {
@@ -226,8 +219,8 @@ fn show_text(
         field("Warning", &paint.with(paint::ATTENTION, &terminal::line(&warning)));
     }
     field("Description", &terminal::line(workspace.description.as_deref().unwrap_or_default()));
-    field("Project", &terminal::line(project));
-    field("Tags", &terminal::line(&tags.join(", ")));
+    field("Project", &terminal::line(&workspace.project));
+    field("Tags", &terminal::line(&workspace.tags.join(", ")));
     field("Defined at", &terminal::line(workspace.signalbox.defined_at.as_deref().unwrap_or_default()));
     let run = workspace.current_run.as_deref();
     field("State", &run.map_or_else(|| "no runs yet".to_owned(), |run| paint.state(run)));

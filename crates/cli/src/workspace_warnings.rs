@@ -1,6 +1,6 @@
 //! What is wrong with workspaces, apart from their runs.
 
-use client::{Client, ClientError, LabeledWorkspace};
+use client::{Client, ClientError, Workspace};
 use jiff::Timestamp;
 use wire::{AutoApplyPause, BranchStatus, Interruption, WorkspaceNotice};
 
@@ -54,11 +54,10 @@ impl Warnings {
     }
 
     /// The warnings for a list. Workspaces that share an interruption share a warning.
-    pub(crate) fn about(&self, listed: &[LabeledWorkspace], now: Timestamp) -> Vec<String> {
-        let listed = || listed.iter().map(|one| &one.workspace);
-        let notices = self.notices.iter().filter(|notice| listed().any(|one| one.id == notice.id));
+    pub(crate) fn about(&self, listed: &[Workspace], now: Timestamp) -> Vec<String> {
+        let notices = self.notices.iter().filter(|notice| listed.iter().any(|one| one.id == notice.id));
         let interruptions = self.interruptions.iter().filter_map(|interruption| {
-            match Vec::from_iter(listed().filter(|one| interruption.affects(&one.id))).as_slice() {
+            match Vec::from_iter(listed.iter().filter(|one| interruption.affects(&one.id))).as_slice() {
                 [] => None,
                 [one] => Some(describe(interruption, &one.name, now)),
                 many => Some(describe(interruption, &text::count(many.len(), "workspace"), now)),

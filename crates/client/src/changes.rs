@@ -129,21 +129,11 @@ impl Client {
     }
 
     /// Confirms or discards runs of a change, and returns a result for each. After a failed request, it sends no further one.
+    /// Calls `progress` with the number of results so far, before each request.
     ///
     /// # Errors
     /// [`ClientError`] if the organization is unknown.
     pub async fn decide_change(
-        &self,
-        id: &str,
-        decision: Decision,
-        runs: &[SelectedRun],
-        comment: Option<&str>,
-    ) -> Result<Vec<DecisionResult>, ClientError> {
-        self.decide_change_with_progress(id, decision, runs, comment, |_| ()).await
-    }
-
-    /// Like [`Self::decide_change`]. Calls `progress` with the number of results so far, before each request.
-    pub async fn decide_change_with_progress(
         &self,
         id: &str,
         decision: Decision,

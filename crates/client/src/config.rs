@@ -1,6 +1,6 @@
 //! The daemon's config file.
 
-use wire::{ConfigDiff, ConfigDiffRequest, ConfigPreview, ConfigStatus, DiscoveryStatus, WorkspaceNotice};
+use wire::{ConfigDiffRequest, ConfigPreview, ConfigStatus, DiscoveryStatus, WorkspaceNotice};
 
 use crate::{Client, ClientError};
 
@@ -21,15 +21,7 @@ impl Client {
         self.get_json(self.extension_url(["config", "discovery"]), &[]).await
     }
 
-    /// Returns the changes that a reload would make.
-    ///
-    /// # Errors
-    /// [`ClientError::NotFound`] unless the caller is an owner.
-    pub async fn config_diff(&self, request: &ConfigDiffRequest) -> Result<ConfigDiff, ClientError> {
-        Ok(self.config_preview(request).await?.diff)
-    }
-
-    /// Like [`Client::config_diff`], but includes the effects on stored workspaces.
+    /// Returns the changes that a reload would make, with their effects on stored workspaces.
     ///
     /// # Errors
     /// [`ClientError::NotFound`] unless the caller is an owner.

@@ -57,7 +57,6 @@ pub use audit::AuditFilter;
 pub use changes::{Decision, PlanFingerprint};
 pub use error::{ClientError, Problem, Problems};
 pub use http::Client;
-pub use labels::LabeledWorkspace;
 pub use lifecycle::{PlanOptions, Progress, RunVariable, Stage};
 pub use log::{LogPosition, LogView};
 pub use notifications::{DEFAULT_TRIGGERS, TRIGGERS, notification_host};
@@ -73,8 +72,8 @@ pub use stream::{LogChunk, Update};
 pub use variables::{AttachedSet, Scope, VariableOwner};
 pub use wire::{
     Account, Apply, Assessment, AuditEntry, AuditResource, CheckedPolicy, CheckedSet, DriftStatus,
-    ModuleVersion, NewRun, Plan, PolicyCheck, RegistryModule, ResourceCounts, RunExtras, RunState,
-    StateOutput, StateVersion, SyncedRepository, VcsExplanation, WorkspaceSource,
+    ModuleVersion, NewRun, Plan, PolicyCheck, RegistryModule, ResourceCounts, RunState, StateOutput,
+    StateVersion, SyncedRepository, VcsExplanation, WorkspaceSource,
 };
 pub use workspace::{LockedBy, Workspace};
 pub use workspace_settings::{ACCESS_LEVELS, Grant};

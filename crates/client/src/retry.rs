@@ -1,7 +1,7 @@
 //! Retries a run, or plans it again. A retry is an ordinary new run, so the daemon checks the permissions of the user who retries.
 
 use lifecycle::RunVariable;
-use wire::{ConfigurationVersionAttributes, CreateRun, NewRun, RunExtras};
+use wire::{ConfigurationVersionAttributes, CreateRun, NewRun};
 
 use crate::document::linked;
 use crate::resources::to_one;
@@ -36,6 +36,8 @@ impl Run {
             kept.filter_map(|one| Some(RunVariable { key: one.key.clone(), value: one.value.clone()? }));
         let subject: String = self.message.lines().next().unwrap_or_default().chars().take(200).collect();
         NewRun {
+            exclude_addrs: self.signalbox.exclude_addrs.clone(),
+            retry_of: Some(self.id.clone()),
             options: self.options.0.clone(),
             message: Some(format!("Retry of {}: {subject}", self.id)),
             is_destroy: self.is_destroy,
@@ -64,7 +66,7 @@ impl Client {
     }
 
     /// Queues a new run with the configuration version, options and run variables of a finished one. It is never
-    /// auto-applied. `variables` replace those of the run; see [`RunExtras::command_line_variables`] for the last argument.
+    /// auto-applied. `variables` replace those of the run; see [`NewRun::command_line_variables`] for the last argument.
     ///
     /// # Errors
     /// [`ClientError::Conflict`] with the [`Run::retry_obstacle`], and as [`Client::create_run`].
@@ -79,7 +81,7 @@ impl Client {
         }
         let workspace: crate::Workspace =
             self.get(self.v2(["workspaces", run.workspace_id().unwrap_or_default()]), &[]).await?;
-        let mut new = run.retry(variables);
+        let mut new = NewRun { command_line_variables, ..run.retry(variables) };
         // A plan-only run may have overridden the workspace's Terraform version.
         if let Some(version) = &run.terraform_version
             && run.plan_only
@@ -87,11 +89,7 @@ impl Client {
         {
             new.terraform_version.clone_from(version);
         }
-        let mut extras = RunExtras::default();
-        extras.exclude_addrs.clone_from(&run.signalbox.exclude_addrs);
-        extras.command_line_variables = command_line_variables;
-        extras.retry_of = Some(run.id.clone());
-        let mut body = CreateRun::with_extras(&workspace.id, new, extras);
+        let mut body = serde_json::json!(CreateRun::new(&workspace.id, new));
         if let Some(id) = linked(&run.relationships.configuration_version) {
             body["data"]["relationships"]["configuration-version"] =
                 to_one::<ConfigurationVersionAttributes>(id);

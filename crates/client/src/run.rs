@@ -99,11 +99,6 @@ impl Run {
         self.outdated_warning().into_iter().chain(others).collect()
     }
 
-    /// The warnings to display beside [`Self::wait_reasons`]: a newer commit, and those that they omit.
-    pub fn notable_warnings(&self) -> Vec<String> {
-        if self.wait_reasons().is_empty() { self.warnings() } else { Vec::from_iter(self.outdated_warning()) }
-    }
-
     /// Identifies each of [`Self::warnings`]. The keys contain no spaces.
     pub fn warning_keys(&self) -> Vec<String> {
         let keys =
@@ -178,7 +173,7 @@ impl Run {
         Some(wire::WaitReason::sentence(&self.signalbox.wait_reasons, self.waits_for()?))
     }
 
-    /// The user who queued a self. For the daemon's runs, the author of the pull request or the commit.
+    /// The user who queued the run. For the daemon's runs, the author of the pull request or the commit.
     pub fn initiator(&self) -> &str {
         let user = self.created_by.as_ref().filter(|name| *name != lifecycle::access::DAEMON);
         let proposer = || Some(&self.signalbox.commit.as_ref()?.pull_request.as_ref()?.author);

@@ -3,7 +3,7 @@
 use apply_progress::ApplyProgress;
 use review::{Review, Values};
 use url::Url;
-use wire::{Attributes as _, Body, Comment, CommentAttributes, CreateRun, RunExtras};
+use wire::{Attributes as _, Body, Comment, CommentAttributes, CreateRun};
 
 use crate::http::unexpected;
 use crate::{Apply, Client, ClientError, NewRun, Page, Plan, PolicyCheck, Run, RunEvent, Stage, TaskStage};
@@ -53,6 +53,8 @@ pub struct RunFilter {
     pub workspace_id: Option<String>,
     /// The API statuses to match; empty matches all.
     pub statuses: Vec<String>,
+    /// The kinds of runs, and the texts that they must have.
+    pub search: RunSearch,
 }
 
 /// Further criteria for a list of runs. An empty one matches every run.
@@ -77,19 +79,6 @@ impl Client {
         self.post(self.v2(["runs"]), &CreateRun::new(workspace_id, run.clone())).await
     }
 
-    /// Queues a run with attributes that only Signalbox has.
-    ///
-    /// # Errors
-    /// As [`Client::create_run`].
-    pub async fn create_run_with(
-        &self,
-        workspace_id: &str,
-        run: &NewRun,
-        extras: &RunExtras,
-    ) -> Result<Run, ClientError> {
-        self.post(self.v2(["runs"]), &CreateRun::with_extras(workspace_id, run.clone(), extras.clone())).await
-    }
-
     /// Fetches a run with its plan, apply, workspace name and creator.
     ///
     /// # Errors
@@ -98,19 +87,9 @@ impl Client {
         self.get(self.v2(["runs", id]), &[(INCLUDE.0, INCLUDE.1.to_owned())]).await
     }
 
-    /// A page of runs of every kind, newest first.
+    /// A page of the runs that match the filter, newest first.
     pub async fn runs(&self, filter: &RunFilter, page: u32, size: u32) -> Result<Page<Run>, ClientError> {
-        self.search_runs(filter, &RunSearch::default(), page, size).await
-    }
-
-    /// A page of the runs that match both the filter and the search, newest first.
-    pub async fn search_runs(
-        &self,
-        filter: &RunFilter,
-        search: &RunSearch,
-        page: u32,
-        size: u32,
-    ) -> Result<Page<Run>, ClientError> {
+        let search = &filter.search;
         let operations =
             if search.operations.is_empty() { RUN_OPERATIONS.join(",") } else { search.operations.join(",") };
         let url = match &filter.workspace_id {

@@ -179,7 +179,7 @@ impl Client {
                 found => found.map(Some),
             }
         }
-        let filter = RunFilter { workspace_id: Some(workspace_id.to_owned()), statuses: Vec::new() };
+        let filter = RunFilter { workspace_id: Some(workspace_id.to_owned()), ..RunFilter::default() };
         let recent =
             if_found(self.runs(&filter, 1, RECENT_RUNS).await)?.map(|page| page.items).unwrap_or_default();
         let latest =

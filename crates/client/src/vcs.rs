@@ -34,7 +34,7 @@ impl Client {
         self.get_json(self.extension_url(["workspaces", id, "vcs"]), &[]).await
     }
 
-    /// Plans a trusted pull request. If `commit` is given, it must be the head.
+    /// Plans a trusted pull request. If `commit` is given, it must be the head. `refresh` forces a refresh of the state.
     ///
     /// # Errors
     /// [`ClientError::Conflict`] if it is untrusted or has another head.
@@ -43,21 +43,9 @@ impl Client {
         workspace: &str,
         number: u64,
         commit: Option<&str>,
+        refresh: bool,
     ) -> Result<Run, ClientError> {
-        self.request_plan(workspace, "plan", number, commit, false).await
-    }
-
-    /// Like [`plan_pull_request`](Self::plan_pull_request), but always refreshes the state.
-    ///
-    /// # Errors
-    /// [`ClientError::Conflict`] if it is untrusted or has another head.
-    pub async fn plan_pull_request_with_refresh(
-        &self,
-        workspace: &str,
-        number: u64,
-        commit: Option<&str>,
-    ) -> Result<Run, ClientError> {
-        self.request_plan(workspace, "plan", number, commit, true).await
+        self.request_plan(workspace, "plan", number, commit, refresh).await
     }
 
     /// Approves the head of an untrusted pull request, and plans it.

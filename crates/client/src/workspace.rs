@@ -3,7 +3,10 @@
 use std::ops::Deref;
 
 use jiff::Timestamp;
-use wire::{Attributes as _, Included, RunAttributes, WorkspaceAttributes, WorkspaceSource};
+use wire::{
+    Attributes as _, EffectiveTagBindingAttributes, Included, ProjectAttributes, RunAttributes,
+    WorkspaceAttributes, WorkspaceSource,
+};
 
 use crate::Run;
 use crate::document::{FromDocument, Result, linked};
@@ -18,6 +21,10 @@ pub struct Workspace {
     pub locked_by: Option<LockedBy>,
     /// The run that holds the workspace, or else the latest finished run, if included.
     pub current_run: Option<Box<Run>>,
+    /// The project's name; empty unless it was included.
+    pub project: String,
+    /// The workspace's tags. Its tag bindings and its project's are among them if they were included.
+    pub tags: Vec<String>,
 }
 
 /// The holder of a workspace lock.
@@ -82,6 +89,15 @@ impl FromDocument for Workspace {
         let run = linked(&workspace.relationships.current_run).map(|id| included.get(id));
         let run = run.transpose()?.flatten();
         let current_run = run.map(|run| Run::from_document_of(run, included).map(Box::new)).transpose()?;
-        Ok(Self { resource: workspace, locked_by, current_run })
+        let project =
+            linked(&workspace.relationships.project).map(|id| included.get::<ProjectAttributes>(id));
+        let project =
+            project.transpose()?.flatten().map(|project| project.attributes.name).unwrap_or_default();
+        let mut tags = workspace.tag_names.clone();
+        for binding in workspace.relationships.effective_tag_bindings.to_many() {
+            let binding = included.get::<EffectiveTagBindingAttributes>(&binding.id)?;
+            tags.extend(binding.map(|binding| format!("{}={}", binding.key, binding.value)));
+        }
+        Ok(Self { resource: workspace, locked_by, current_run, project, tags })
     }
 }

@@ -10,30 +10,37 @@ use crate::{Account, Client, ClientError, Page, Workspace};
 pub struct WorkspaceFilter {
     /// A substring of the name.
     pub search: Option<String>,
-    /// Tags that a workspace must all have.
+    /// Tags that a workspace must all have, each a name or `key=value`.
     pub tags: Vec<String>,
     /// The API statuses that the current run may have; empty matches all workspaces.
     pub run_statuses: Vec<String>,
-    /// Whether workspaces that need user action sort first, followed by active ones. The default order is by name.
-    pub by_attention: bool,
+    /// The ID of the project.
+    pub project_id: Option<String>,
+    /// An API sort key, such as `attention` or `-plan`. The default order is by name.
+    pub sort: Option<String>,
 }
 
 impl WorkspaceFilter {
-    pub(crate) fn query(&self, page: u32, size: u32) -> Vec<(&'static str, String)> {
+    fn query(&self, page: u32, size: u32) -> Vec<(&'static str, String)> {
+        let names = Vec::from_iter(self.tags.iter().map(String::as_str).filter(|tag| !tag.contains('=')));
         let all = [
+            (INCLUDE.0, INCLUDE.1.to_owned()),
             ("page[number]", page.to_string()),
             ("page[size]", size.to_string()),
             ("search[name]", self.search.clone().unwrap_or_default()),
-            ("search[tags]", self.tags.join(",")),
+            ("search[tags]", names.join(",")),
             ("filter[current-run][status]", self.run_statuses.join(",")),
-            ("sort", if self.by_attention { "attention".to_owned() } else { String::new() }),
+            ("filter[project][id]", self.project_id.clone().unwrap_or_default()),
+            ("sort", self.sort.clone().unwrap_or_default()),
         ];
         all.into_iter().filter(|(_, value)| !value.is_empty()).collect()
     }
 }
 
-pub(crate) const INCLUDE: (&str, &str) =
-    ("include", "current_run,current_run.plan,current_run.apply,current_run.created_by,locked_by");
+const INCLUDE: (&str, &str) = (
+    "include",
+    "current_run,current_run.plan,current_run.apply,current_run.created_by,locked_by,project,effective_tag_bindings",
+);
 
 impl Client {
     /// The user that the token belongs to.
@@ -55,10 +62,13 @@ impl Client {
         page: u32,
         size: u32,
     ) -> Result<Page<Workspace>, ClientError> {
-        let url = self.v2(["organizations", self.organization().await?, "workspaces"]);
-        let mut query = vec![(INCLUDE.0, INCLUDE.1.to_owned())];
-        query.extend(filter.query(page, size));
-        self.list(url, &query).await
+        let mut url = self.v2(["organizations", self.organization().await?, "workspaces"]);
+        for (index, (key, value)) in filter.tags.iter().filter_map(|tag| tag.split_once('=')).enumerate() {
+            url.query_pairs_mut()
+                .append_pair(&format!("filter[tagged][{index}][key]"), key)
+                .append_pair(&format!("filter[tagged][{index}][value]"), value);
+        }
+        self.list(url, &filter.query(page, size)).await
     }
 
     /// Counts visible workspaces by the status of their current run.

@@ -11,7 +11,7 @@ use cli::failure::Exit;
 use cli::follow::{self, PromptMode};
 use cli::output::Output;
 use cli::{change, paint};
-use client::{Client, Decision, NewRun, RunExtras, RunVariable};
+use client::{Client, Decision, NewRun, RunVariable};
 use config::{Config, Host, SystemHost, TokenDigest};
 use tempfile::TempDir;
 use tokio::signal::unix::{SignalKind, signal};
@@ -126,7 +126,7 @@ impl Demo {
     async fn plan_change(&self) -> anyhow::Result<String> {
         let piers = change::start::select("pier-*", &[], None, false, &self.context).await?;
         let settle = async |run: NewRun| {
-            let (id, _) = change::start::queue(&piers, &run, RunExtras::default(), &self.context).await?;
+            let (id, _) = change::start::queue(&piers, &run, &self.context).await?;
             let id = id.context("cannot queue the runs of the piers")?;
             change::follow::until_settled(&id, None, false, &self.context).await?;
             Ok::<_, anyhow::Error>(id)

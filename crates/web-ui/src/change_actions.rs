@@ -51,7 +51,7 @@ pub(crate) async fn perform(client: &Client, id: &str, fields: &[(String, String
             };
             let selected =
                 all("run").into_iter().map(parse_field).collect::<Option<Vec<_>>>().ok_or_else(invalid)?;
-            let results = client.decide_change(id, decision, &selected, comment).await?;
+            let results = client.decide_change(id, decision, &selected, comment, |_| ()).await?;
             (done, results.into_iter().map(|result| (result.id, result.error)).collect())
         }
         _ => return Err(invalid()),

@@ -76,7 +76,7 @@ impl RunQuery {
         });
     }
 
-    pub(crate) fn criteria(&self, workspace_id: Option<&str>) -> (RunFilter, RunSearch) {
+    pub(crate) fn criteria(&self, workspace_id: Option<&str>) -> RunFilter {
         let list = |text: &String| Some(text.clone()).filter(|text| !text.is_empty()).into_iter().collect();
         let search = RunSearch {
             operations: list(&self.operation),
@@ -84,7 +84,7 @@ impl RunQuery {
             text: self.q.trim().to_owned(),
             ..RunSearch::default()
         };
-        (RunFilter { workspace_id: workspace_id.map(str::to_owned), statuses: list(&self.status) }, search)
+        RunFilter { workspace_id: workspace_id.map(str::to_owned), statuses: list(&self.status), search }
     }
 
     pub(crate) fn statuses(&self) -> Vec<Choice> {

@@ -29,8 +29,8 @@ pub(crate) async fn show(
     Path(organization): Path<String>,
     Query(query): Query<RunQuery>,
 ) -> Result<Html<String>> {
-    let (client, (filter, search)) = (visitor.client.in_organization(&organization), query.criteria(None));
-    let found = client.search_runs(&filter, &search, query.page_number(), PAGE_SIZE).await?;
+    let client = visitor.client.in_organization(&organization);
+    let found = client.runs(&query.criteria(None), query.page_number(), PAGE_SIZE).await?;
     let pages = PageLinks::of(&found, |page| format!("?{}", query.for_page(page, "")));
     page(&RunsPage {
         frame: Layout::new(&visitor, &organization, "runs"),

@@ -56,8 +56,8 @@ pub(crate) async fn show(
     Query(query): Query<RunQuery>,
 ) -> Result<Html<String>> {
     let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "runs").await?;
-    let (filter, search) = query.criteria(Some(&head.workspace.id));
-    let found = client.search_runs(&filter, &search, query.page_number(), PAGE_SIZE).await?;
+    let filter = query.criteria(Some(&head.workspace.id));
+    let found = client.runs(&filter, query.page_number(), PAGE_SIZE).await?;
     let pages = PageLinks::of(&found, |page| {
         format!("{}/runs?{}", place.address(), query.for_page(page, &query.sort))
     });

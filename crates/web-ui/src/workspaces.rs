@@ -3,7 +3,7 @@
 use askama::Template;
 use axum::extract::{Path, Query};
 use axum::response::Html;
-use client::{LabeledWorkspace, Page, WorkspaceFilter};
+use client::{Page, Workspace, WorkspaceFilter};
 use lifecycle::{State, wire as status};
 use serde::Deserialize;
 use wire::{Project, WorkspaceCounts};
@@ -99,7 +99,7 @@ struct WorkspacesPage {
     organization: String,
     choices: Vec<FilterTab>,
     wanted: ListQuery,
-    workspaces: Vec<LabeledWorkspace>,
+    workspaces: Vec<Workspace>,
     projects: Vec<Project>,
     can_create: bool,
     pages: PageLinks,
@@ -219,14 +219,14 @@ pub(crate) async fn list(
         search: text(&wanted.q),
         tags: text(&wanted.tag).into_iter().collect(),
         run_statuses: group.map(Group::filter).unwrap_or_default(),
-        by_attention: true,
+        project_id: text(&wanted.project),
+        sort: Some(wanted.order().to_owned()),
     };
     let number = wanted.page.parse().unwrap_or(1).max(1);
-    let project = text(&wanted.project);
     let attention =
         WorkspaceFilter { run_statuses: Group::NeedsAttention.filter(), ..WorkspaceFilter::default() };
     let (found, attention, counts, notices, interruptions, pauses, branches, projects) = futures::try_join!(
-        client.sorted_workspaces(&filter, project.as_deref(), Some(wanted.order()), number, PAGE_SIZE),
+        client.workspaces(&filter, number, PAGE_SIZE),
         client.workspaces(&attention, 1, 1),
         client.workspace_counts(),
         client.workspace_notices(),

@@ -123,7 +123,7 @@ pub use lifecycle::next_step::{NextStep, Offer, Turn};
 pub use lifecycle::state_edit::StateEdit;
 pub use limits::WorkspaceLimits;
 pub use module::{AvailableVersions, ModuleVersion, RegistryModule};
-pub use new_run::{CreateRun, NewRun, RunExtras};
+pub use new_run::{CreateRun, NewRun};
 pub use notification::{
     DeliveryResponse, Notification, NotificationAttributes, NotificationRelationships, NotificationSettings,
 };

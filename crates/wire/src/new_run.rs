@@ -47,12 +47,6 @@ pub struct NewRun {
     /// Must be empty: policies come from policy sets.
     #[serde(skip_serializing)]
     pub policy_paths: Vec<String>,
-}
-
-/// Attributes of a new run that the Terraform Enterprise API does not have.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case", default)]
-pub struct RunExtras {
     /// Addresses to leave out of the plan. OpenTofu only, and not together with `target-addrs`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub exclude_addrs: Vec<String>,
@@ -87,24 +81,10 @@ pub struct CreateRunData {
     pub kind: Text,
     /// The run's attributes.
     #[serde(default)]
-    #[schemars(with = "NewRunAttributes")]
     pub attributes: NewRun,
-    /// The other members of `attributes`, read by [`CreateRun::read`].
-    #[serde(skip)]
-    pub extras: RunExtras,
     /// The run's workspace and configuration version.
     #[serde(default)]
     pub relationships: NewRunRelationships,
-}
-
-/// All attributes of a new run.
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "NewRun")]
-struct NewRunAttributes {
-    #[serde(flatten)]
-    run: NewRun,
-    #[serde(flatten)]
-    extras: RunExtras,
 }
 
 /// The relationships of a new run.
@@ -153,21 +133,7 @@ impl CreateRun {
         let named = Named { kind: WorkspaceAttributes::TYPE.into(), id: workspace_id.to_owned() };
         let workspace = ToOne { data: Some(named) };
         let relationships = NewRunRelationships { workspace, ..NewRunRelationships::default() };
-        Self {
-            data: Some(CreateRunData {
-                kind: RunAttributes::TYPE.into(),
-                attributes,
-                extras: RunExtras::default(),
-                relationships,
-            }),
-        }
-    }
-
-    /// Builds a request body that includes Signalbox's extension attributes.
-    pub fn with_extras(workspace_id: &str, run: NewRun, extras: RunExtras) -> Value {
-        let mut body = serde_json::json!(Self::new(workspace_id, NewRun::default()));
-        body["data"]["attributes"] = serde_json::json!(NewRunAttributes { run, extras });
-        body
+        Self { data: Some(CreateRunData { kind: RunAttributes::TYPE.into(), attributes, relationships }) }
     }
 
     /// Deserializes the request.
@@ -186,9 +152,7 @@ impl CreateRun {
         let document = without_nulls(document)?;
         let mut body: Self = read(&document)?;
         let options: Options<PlanOptions> = read(&document)?;
-        let extras: Options<RunExtras> = read(&document)?;
-        if let (Some(data), Some(options), Some(extras)) = (&mut body.data, options.data, extras.data) {
-            data.extras = extras.attributes;
+        if let (Some(data), Some(options)) = (&mut body.data, options.data) {
             data.attributes.options = options.attributes;
         }
         Ok(body)

@@ -144,8 +144,10 @@ fn hook(when: &str, command: &str) -> String {
 
 /// The runs of a workspace, newest first.
 async fn runs_of(world: &World, workspace: &str) -> Vec<Run> {
-    let filter =
-        RunFilter { workspace_id: Some(world.workspace(workspace).await.resource.id), statuses: Vec::new() };
+    let filter = RunFilter {
+        workspace_id: Some(world.workspace(workspace).await.resource.id),
+        ..RunFilter::default()
+    };
     world.client("owner").runs(&filter, 1, 10).await.expect("the runs can be read").items
 }
 

@@ -22,12 +22,15 @@ fn notifying(receivers: &[(&str, &str)]) -> Setup {
 }
 
 async fn queue_change(world: &World, workspaces: &[impl AsRef<str>]) -> Vec<client::Run> {
-    let (mut new, mut extras, mut runs) =
-        (client::NewRun::default(), client::RunExtras::default(), Vec::new());
-    (new.message, extras.change_key) = (Some(MESSAGE.into()), Some("wide".into()));
+    let new = client::NewRun {
+        message: Some(MESSAGE.into()),
+        change_key: Some("wide".into()),
+        ..client::NewRun::default()
+    };
+    let mut runs = Vec::new();
     for name in workspaces {
         let id = world.workspace(name.as_ref()).await.resource.id;
-        runs.push(world.client("operator").create_run_with(&id, &new, &extras).await.unwrap());
+        runs.push(world.client("operator").create_run(&id, &new).await.unwrap());
     }
     runs
 }

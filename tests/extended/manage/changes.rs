@@ -62,8 +62,11 @@ app.with(&format!("variables = {{ name = {name:?} }}\nsensitive_variables = {{ k
     for (user, why) in
         [("operator", "selected explicitly"), ("planner", "requires"), ("stranger", "not found")]
     {
-        let results =
-            world.client(user).decide_change(id, Decision::Confirm, &[selected.clone()], None).await.unwrap();
+        let results = world
+            .client(user)
+            .decide_change(id, Decision::Confirm, &[selected.clone()], None, |_| ())
+            .await
+            .unwrap();
         assert!(results[0].error.as_ref().unwrap().contains(why), "{results:?}");
     }
     fails(&world, "operator", "change confirm latest", 2, "--yes");
@@ -140,7 +143,9 @@ async fn change_respects_ordering_policies_and_visibility() {
     let id = client.list_changes(1, 1).await.unwrap().changes.remove(0).id;
     let selected = client.change(&id, true).await.unwrap().runs[1].select();
     assert!(
-        client.decide_change(&id, Decision::Confirm, &[selected], None).await.unwrap()[0].error.is_some()
+        client.decide_change(&id, Decision::Confirm, &[selected], None, |_| ()).await.unwrap()[0]
+            .error
+            .is_some()
     );
     assert_eq!(states(&world), json!(["Applied", "Policy Override"]));
 

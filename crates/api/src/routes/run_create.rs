@@ -7,7 +7,7 @@ use engine::RunRequest;
 use lifecycle::id::{ChangeId, ConfigurationVersionId, WorkspaceId};
 use store::{ConfigurationStatus, ConfigurationVersion, RunOptions};
 use versions::Constraint;
-use wire::{CreateRun, NewRun, RunExtras};
+use wire::{CreateRun, NewRun};
 
 use crate::applies_read::{has_cloud_block, is_terraform};
 use crate::document::source::COMMAND_LINE;
@@ -19,7 +19,6 @@ pub(super) struct ValidatedRun {
     pub(super) workspace: WorkspaceId,
     pub(super) configuration_version: Option<ConfigurationVersionId>,
     run: NewRun,
-    extras: RunExtras,
 }
 
 pub(super) const CONFIGURATION_VERSION: &str = "/data/relationships/configuration-version/data/id";
@@ -52,7 +51,6 @@ pub(super) fn validate_run(body: CreateRun) -> Result<ValidatedRun> {
             workspace: identity(id)?,
             configuration_version: version,
             run: data.attributes,
-            extras: data.extras,
         }),
         _ => Err(ApiError::invalid(faults)),
     }
@@ -84,7 +82,7 @@ fn unsupported(run: &NewRun) -> Vec<Fault> {
 impl ValidatedRun {
     /// Derives the change ID. It includes the user's name, so that users cannot add runs to each other's changes.
     pub(super) fn change(&self, user: &str) -> Option<ChangeId> {
-        self.extras.change_key.as_ref().map(|key| store::change_id(&["command", user, key]))
+        self.run.change_key.as_ref().map(|key| store::change_id(&["command", user, key]))
     }
 
     /// Builds the engine request, given the requested configuration `version`.
@@ -95,7 +93,7 @@ impl ValidatedRun {
         let run = self.run;
         let invalid = |pointer: &str, detail: &str| Err(ApiError::invalid(vec![Fault::at(pointer, detail)]));
         // The engine decides what the retry of a failed fetch plans.
-        if let Some(version) = version.filter(|_| self.extras.retry_of.is_none()) {
+        if let Some(version) = version.filter(|_| run.retry_of.is_none()) {
             match &version.status {
                 ConfigurationStatus::Uploaded { .. } if version.is_archived() => {
                     return invalid(
@@ -139,7 +137,7 @@ impl ValidatedRun {
                 plan: run.options,
                 variable_names: Vec::new(),
                 variables: run.variables,
-                command_line_variables: self.extras.command_line_variables,
+                command_line_variables: run.command_line_variables,
                 allow_new_state: run.allow_new_state,
                 generate_configuration: run.allow_config_generation,
                 triggered_by: None,
@@ -148,8 +146,8 @@ impl ValidatedRun {
                 commit: None,
                 agent_pool: None,
                 change: None,
-                exclude_addrs: self.extras.exclude_addrs,
-                force_unlock: self.extras.force_unlock,
+                exclude_addrs: run.exclude_addrs,
+                force_unlock: run.force_unlock,
                 state_edit: None,
                 undoes: None,
             },
@@ -162,7 +160,7 @@ impl ValidatedRun {
             allow_empty_apply: run.allow_empty_apply,
             configuration_version: self.configuration_version,
             terraform_version,
-            retries: self.extras.retry_of.as_deref().map(identity).transpose()?,
+            retries: run.retry_of.as_deref().map(identity).transpose()?,
         })
     }
 }

@@ -176,8 +176,7 @@ pub async fn send(
             });
         }
     };
-    let results =
-        client.decide_change_with_progress(&change.summary.id, decision, &runs, comment, progress).await?;
+    let results = client.decide_change(&change.summary.id, decision, &runs, comment, progress).await?;
     let pairs = selected.iter().zip(&results);
     if output.json {
         let shapes: Vec<_> = pairs

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use client::{ClientError, NewRun, RunExtras, WorkspaceFilter};
+use client::{ClientError, NewRun, WorkspaceFilter};
 use lifecycle::id::ChangeId;
 use serde::Serialize;
 use serde_json::json;
@@ -40,7 +40,7 @@ pub async fn select(
     let selected: Selection = workspace::find(&filter, project, context)
         .await?
         .into_iter()
-        .map(|one| one.workspace.resource)
+        .map(|one| one.resource)
         .filter(|one| {
             let is_eligible =
                 if one.signalbox.removed_at.is_some() { with_removed } else { ordered.contains(&one.name) };
@@ -61,14 +61,13 @@ pub async fn select(
 pub async fn queue(
     selected: &Selection,
     new: &NewRun,
-    mut extras: RunExtras,
     context: &Context,
 ) -> Result<(Option<String>, Vec<Queued>), Failure> {
     let (dependencies, preceding) = match new.is_destroy {
         true => (context.client.teardown_order().await?, "a downstream"),
         false => (context.client.dependencies().await?, "an upstream"),
     };
-    extras.change_key = Some(ChangeId::generate().to_string());
+    let new = NewRun { change_key: Some(ChangeId::generate().to_string()), ..new.clone() };
     let (mut change, mut results, mut skipped, mut outage) = (None, Vec::new(), HashSet::new(), None);
     for Dependency { workspace, depends_on } in dependencies {
         let is_blocked = new.plan_only != Some(true) && depends_on.iter().any(|name| skipped.contains(name));
@@ -79,7 +78,7 @@ pub async fn queue(
         let queued = match outage.clone() {
             Some(error) => Err(error),
             None if is_blocked => Err(format!("the run of {preceding} workspace was not queued")),
-            None => context.client.create_run_with(id, new, &extras).await.map_err(|error| {
+            None => context.client.create_run(id, &new).await.map_err(|error| {
                 outage = matches!(error, ClientError::Unreachable { .. }).then(|| error.to_string());
                 error.to_string()
             }),
@@ -102,11 +101,10 @@ pub async fn queue(
 pub(crate) async fn run(
     selected: &Selection,
     new: &NewRun,
-    extras: RunExtras,
     follows: bool,
     context: &Context,
 ) -> Result<Exit, Failure> {
-    let ((change, runs), output) = (queue(selected, new, extras, context).await?, context.output);
+    let ((change, runs), output) = (queue(selected, new, context).await?, context.output);
     let queued = runs.iter().filter(|run| run.id.is_some()).count();
     if output.json {
         output.document(&json!({ "change": change, "runs": runs }), follows)?;

@@ -56,17 +56,14 @@ async fn find(args: &ListArgs, context: &Context) -> Result<(Vec<Run>, bool), Fa
         args.state.iter().flat_map(|state| state.statuses()).map(str::to_owned).collect();
     statuses.sort_unstable();
     statuses.dedup();
-    let filter = RunFilter { workspace_id, statuses };
+    let filter = RunFilter { workspace_id, statuses, search: args.search() };
     // Page numbers depend on the page size, so it must stay constant.
     let limit = args.limit.get();
     let size = limit.min(PAGE_SIZE);
     let mut runs = Vec::new();
     let mut next = Some(1);
     while let Some(number) = next.filter(|_| runs.len() < limit) {
-        let page = context
-            .client
-            .search_runs(&filter, &args.search(), number, u32::try_from(size).unwrap_or(u32::MAX))
-            .await?;
+        let page = context.client.runs(&filter, number, u32::try_from(size).unwrap_or(u32::MAX)).await?;
         next = page.next_page().filter(|next| *next > number);
         let wanted = |run: &Run| args.state.is_empty() || args.state.iter().any(|state| state.matches(run));
         runs.extend(page.items.into_iter().filter(wanted));

@@ -1,6 +1,6 @@
 //! `signalbox run start`, `retry`, `replan` and `undo`.
 
-use client::{LockedBy, NewRun, Run, RunExtras, Workspace};
+use client::{LockedBy, NewRun, Run, Workspace};
 
 use super::super::args::{ActionArgs, RetryArgs, RunArg, StartArgs};
 use super::super::context::Context;
@@ -31,10 +31,12 @@ pub(super) async fn run(args: &StartArgs, context: &Context) -> Result<Exit, Fai
     let variables = variable::merge(&args.var_file, &args.var)?;
     rejected_reload::warn(context).await;
 
-    let mut extras = RunExtras::default();
-    extras.exclude_addrs.clone_from(&args.exclude);
-    extras.command_line_variables = variables.command_line;
-    let new = NewRun { variables: variables.values, ..args.new_run() };
+    let new = NewRun {
+        variables: variables.values,
+        command_line_variables: variables.command_line,
+        exclude_addrs: args.exclude.clone(),
+        ..args.new_run()
+    };
     let name = args.workspace.as_deref().unwrap_or("*");
     if name.contains(['*', '?']) || !args.tag.is_empty() || args.project.is_some() {
         variables
@@ -43,10 +45,10 @@ pub(super) async fn run(args: &StartArgs, context: &Context) -> Result<Exit, Fai
             .for_each(|remark| context.output.note(&format!("note: {}", terminal::line(remark))));
         let selected =
             change::start::select(name, &args.tag, args.project.as_deref(), new.is_destroy, context).await?;
-        return Box::pin(change::start::run(&selected, &new, extras, args.follow, context)).await;
+        return Box::pin(change::start::run(&selected, &new, args.follow, context)).await;
     }
     let workspace = names::workspace(name, context).await?;
-    let run = context.client.create_run_with(&workspace.id, &new, &extras).await?;
+    let run = context.client.create_run(&workspace.id, &new).await?;
     let remarks = [remarks(args.auto_apply, &workspace, &run), variables.remarks].concat();
     report(&run, &workspace, remarks, args.follow, context).await
 }

@@ -178,7 +178,7 @@ async fn lists_are_filtered_and_paged() {
     })
     .await;
     let client = Client::new(&server.address(), "token").unwrap();
-    let filter = RunFilter { workspace_id: None, statuses: vec!["applied".into(), "errored".into()] };
+    let filter = RunFilter { statuses: vec!["applied".into(), "errored".into()], ..RunFilter::default() };
     let page = client.runs(&filter, 1, 2).await.unwrap();
     assert_eq!((page.items.len(), page.next_page()), (1, Some(2)));
     let line = &server.requests()[1].line;
