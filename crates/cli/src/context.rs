@@ -1,6 +1,6 @@
 //! Connects commands to the daemon.
 
-use client::{Client, ClientError};
+use client::Client;
 use futures::FutureExt as _;
 
 use super::args::Global;
@@ -42,14 +42,6 @@ pub(crate) fn daemon(global: &Global) -> Result<(String, String), Failure> {
         )
     })?;
     Ok((address, token))
-}
-
-/// Maps the 404 of an older daemon, which lacks a route, to `None`.
-pub(crate) fn if_supported<T>(read: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
-    match read {
-        Err(ClientError::NotFound(_)) => Ok(None),
-        read => read.map(Some),
-    }
 }
 
 /// Runs a command to completion on a single-threaded runtime.

@@ -1,6 +1,5 @@
 //! `signalbox freeze`.
 
-use client::ClientError;
 use serde_json::json;
 use wire::{Freeze, NewFreeze, RunApprovals};
 
@@ -35,11 +34,7 @@ pub(crate) async fn run(
         FreezeCommand::End { name, dry_run } => {
             let all = client.freezes().await?;
             let name = resolve(name, &all)?;
-            let applies = match client.frozen_applies(&name).await {
-                // An older daemon has no such list, and refuses the end itself.
-                Err(ClientError::NotFound(_)) if !dry_run => Vec::new(),
-                applies => applies?,
-            };
+            let applies = client.frozen_applies(&name).await?;
             if !dry_run {
                 client.end_freeze(&name).await?;
             } else if all.iter().all(|freeze| freeze.name != name) {

@@ -314,10 +314,10 @@ impl<'a> RunDetails<'a> {
         self,
         overrides: &'a [RunOverride],
         approvals: Option<&'a RunApprovals>,
-        origin: Option<&'a wire::RunOrigin>,
+        origin: &'a wire::RunOrigin,
     ) -> Self {
         Self {
-            origin: origin.map(SnakeCase),
+            origin: Some(SnakeCase(origin)),
             overrides: overrides.iter().map(SnakeCase).collect(),
             approvals: approvals.map(SnakeCase),
             ..self

@@ -70,7 +70,8 @@ fn offered(run: &Run, next: &NextStep) -> Option<Step> {
     Some(Step { command, description })
 }
 
-/// Returns the actions available to the user, starting with the one that `next` offers. An older daemon gives no `next`.
+/// Returns the actions available to the user, starting with the one that `next` offers. A run's own document has a `next` only if it
+/// has a reason to wait.
 pub(crate) fn next_steps(run: &Run, next: Option<&NextStep>) -> Vec<Step> {
     let (can, may, id) = (run.actions, run.permissions, &run.id);
     let mut steps = Vec::from_iter(next.and_then(|next| offered(run, next)));

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use super::context::Context;
 use super::{paint, terminal, time};
 
-/// Prints a warning if the last reload was rejected, or discovery has a problem. Other users, and older daemons, get an error that is ignored.
+/// Prints a warning if the last reload was rejected, or discovery has a problem. Users who are not owners get an error that is ignored.
 pub async fn warn(context: &Context) {
     let output = context.output;
     if output.json {

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde_json::json;
 
 use super::args::workspace::WorkspaceCommand;
-use super::context::{Context, if_supported};
+use super::context::Context;
 use super::failure::Failure;
 use super::json_output::{WorkspaceJson, snake_case};
 use super::manage::workspaces;
@@ -181,7 +181,7 @@ fn list_text(
 
 async fn show(workspace: &Workspace, warnings: &Warnings, context: &Context) -> Result<(), Failure> {
     let (output, settings) = (context.output, context.client.file_settings(&workspace.id).await?);
-    let governance = if_supported(context.client.governance(&workspace.id).await)?;
+    let governance = context.client.governance(&workspace.id).await?;
     if output.json {
         let mut shape = json!(WorkspaceJson::new(workspace, warnings));
         shape["file_settings"] = json!(settings);
@@ -189,7 +189,7 @@ async fn show(workspace: &Workspace, warnings: &Warnings, context: &Context) -> 
         return output.document(&shape, false);
     }
     let mut text = show_text(workspace, warnings, Timestamp::now(), output.paint);
-    text.extend(governance.map(|all| super::governance::sections(&workspace.name, &all, output.paint)));
+    text += &super::governance::sections(&workspace.name, &governance, output.paint);
     for (title, settings) in settings.sections() {
         let mut table = Table::new([title, ""]);
         settings

@@ -29,21 +29,12 @@ impl Client {
         self.post_with_long_timeout(self.extension_url(["config", "diff"]), request).await
     }
 
-    /// The visible workspaces that are blocked, or were removed and still have resources. An older daemon reports none.
+    /// The visible workspaces that are blocked, or were removed and still have resources.
     pub async fn workspace_notices(&self) -> Result<Vec<WorkspaceNotice>, ClientError> {
-        match self
-            .get_json(
-                self.extension_url(["organizations", self.organization().await?, "workspace-notices"]),
-                &[],
-            )
-            .await
-        {
-            Err(ClientError::NotFound(_)) => Ok(Vec::new()),
-            notices => notices,
-        }
+        self.of_workspaces("workspace-notices", None).await
     }
 
-    /// The pauses of auto-apply in the visible workspaces. An older daemon reports none.
+    /// The pauses of auto-apply in the visible workspaces.
     pub async fn auto_apply_pauses(&self) -> Result<Vec<wire::AutoApplyPause>, ClientError> {
         self.of_workspaces("auto-apply-pauses", None).await
     }
@@ -59,7 +50,7 @@ impl Client {
     }
 
     /// Whether the visible workspaces, or the one with this ID, have applied their branches. Those that watch no repository are
-    /// left out. An older daemon reports none.
+    /// left out.
     pub async fn branch_statuses(
         &self,
         workspace: Option<&str>,
@@ -74,9 +65,6 @@ impl Client {
     ) -> Result<Vec<T>, ClientError> {
         let url = self.extension_url(["organizations", self.organization().await?, list]);
         let query = Vec::from_iter(workspace.map(|id| ("workspace", id.to_owned())));
-        match self.get_json(url, &query).await {
-            Err(ClientError::NotFound(_)) => Ok(Vec::new()),
-            found => found,
-        }
+        self.get_json(url, &query).await
     }
 }

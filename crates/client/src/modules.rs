@@ -10,11 +10,8 @@ impl Client {
         self.get_json(self.extension_url(["organizations", self.organization().await?, "modules"]), &[]).await
     }
 
-    /// The daemon's `hostname_aliases`. A daemon that predates the setting has none.
+    /// The daemon's `hostname_aliases`.
     pub async fn hostname_aliases(&self) -> Result<Vec<String>, ClientError> {
-        match self.get_json(self.extension_url(["hostname-aliases"]), &[]).await {
-            Err(ClientError::NotFound(_)) => Ok(Vec::new()),
-            aliases => aliases,
-        }
+        self.get_json(self.extension_url(["hostname-aliases"]), &[]).await
     }
 }

@@ -10,8 +10,8 @@ use crate::{Client, ClientError};
 pub enum Planned {
     /// The run has no plan.
     Nothing,
-    /// The plan's summary, and its edits unless the daemon is too old to have any.
-    Reviewed(Box<Review>, Option<Edits>),
+    /// The plan's summary and its edits.
+    Reviewed(Box<Review>, Edits),
     /// The daemon cannot build a review of the plan. Show the plan's log instead.
     Unreviewable,
 }
@@ -20,7 +20,7 @@ impl Planned {
     /// The summary and the edits, as far as there are any.
     pub fn into_parts(self) -> (Option<Review>, Option<Edits>) {
         match self {
-            Self::Reviewed(review, edits) => (Some(*review), edits),
+            Self::Reviewed(review, edits) => (Some(*review), Some(edits)),
             Self::Nothing | Self::Unreviewable => (None, None),
         }
     }
@@ -31,7 +31,8 @@ impl Client {
     pub async fn planned(&self, run_id: &str, filter: &Filter) -> Result<Planned, ClientError> {
         let fetch = async {
             let Some(review) = self.review(run_id).await? else { return Ok(Planned::Nothing) };
-            Ok(Planned::Reviewed(Box::new(review), self.edits(run_id, filter).await?))
+            let Some(edits) = self.edits(run_id, filter).await? else { return Ok(Planned::Nothing) };
+            Ok(Planned::Reviewed(Box::new(review), edits))
         };
         match fetch.await {
             Err(ClientError::Server { status: 500, .. }) => Ok(Planned::Unreviewable),

@@ -310,18 +310,7 @@ impl Run {
 
     /// The plan's resource counts, once they are known.
     pub fn plan_counts(&self) -> Option<wire::PlanCounts> {
-        if let Some(counts) = self.signalbox.plan_counts {
-            return Some(counts);
-        }
-        // An older daemon has only the plan's attributes.
-        let counts = &self.plan.as_ref()?.resources;
-        Some(wire::PlanCounts {
-            add: counts.additions?,
-            change: counts.changes?,
-            destroy: counts.destructions?,
-            import: counts.imports.unwrap_or(0),
-            ..wire::PlanCounts::default()
-        })
+        self.signalbox.plan_counts
     }
 }
 

@@ -17,13 +17,10 @@ impl Client {
         .await
     }
 
-    /// The visible workspaces that pushes do not reach, oldest interruption first. An older daemon reports none.
+    /// The visible workspaces that pushes do not reach, oldest interruption first.
     pub async fn interruptions(&self) -> Result<Vec<Interruption>, ClientError> {
         let url = self.extension_url(["organizations", self.organization().await?, "vcs", "interruptions"]);
-        match self.get_json(url, &[]).await {
-            Err(ClientError::NotFound(_)) => Ok(Vec::new()),
-            interruptions => interruptions,
-        }
+        self.get_json(url, &[]).await
     }
 
     /// Why pushes and pull requests did or did not start runs of a workspace.

@@ -72,13 +72,9 @@ impl Client {
         self.act(self.v2(["workspaces", id, "actions", "safe-delete"]), &json!({})).await
     }
 
-    /// The teams, hooks, VCS settings and schedules that the config file gives a workspace. An older daemon reports
-    /// none.
+    /// The teams, hooks, VCS settings and schedules that the config file gives a workspace.
     pub async fn file_settings(&self, id: &str) -> Result<wire::FileSettings, ClientError> {
-        match self.get_json(self.extension_url(["workspaces", id, "file-settings"]), &[]).await {
-            Err(ClientError::NotFound(_)) => Ok(wire::FileSettings::default()),
-            read => read,
-        }
+        self.get_json(self.extension_url(["workspaces", id, "file-settings"]), &[]).await
     }
 
     /// All teams that the user can see.

@@ -81,7 +81,6 @@ pub struct ConfigPreview {
     #[serde(flatten)]
     pub diff: ConfigDiff,
     /// The effects on workspaces and their waiting plans.
-    #[serde(default)]
     pub workspaces: Vec<WorkspaceEffect>,
 }
 

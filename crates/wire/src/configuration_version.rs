@@ -94,18 +94,13 @@ pub struct IngressAttributesAttributes {
     /// The commit author's name.
     pub sender_username: Option<String>,
     /// The tag that started the run.
-    #[serde(default)]
     pub tag: Option<String>,
     /// The web URL of the diff that the run covers.
-    #[serde(default)]
     pub compare_url: Option<String>,
     /// The pull request's number.
-    #[serde(default)]
     pub pull_request_number: Option<u64>,
     /// The pull request's web URL.
-    #[serde(default)]
     pub pull_request_url: Option<String>,
     /// The pull request's title, possibly truncated.
-    #[serde(default)]
     pub pull_request_title: Option<String>,
 }

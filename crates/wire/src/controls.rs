@@ -35,13 +35,10 @@ pub struct RunApprovals {
     /// The rules that match the plan, while it waits.
     pub rules: Vec<RuleStatus>,
     /// The plan's authors, if a rule matches it. No one can approve their own contribution.
-    #[serde(default)]
     pub authors: Vec<String>,
-    /// Whether the caller's confirmation would bring the plan closer to its apply. An older daemon omits it.
-    #[serde(default)]
-    pub awaits_caller: Option<bool>,
+    /// Whether the caller's confirmation would bring the plan closer to its apply.
+    pub awaits_caller: bool,
     /// Why the plan can never get its approvals, if too few people may approve.
-    #[serde(default)]
     pub deadlock: Option<String>,
     /// A newer commit that changes the workspace, such as a revert.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -61,7 +58,6 @@ pub struct RuleStatus {
     /// The users who still can approve.
     pub can_approve: Vec<String>,
     /// The user who has overridden it.
-    #[serde(default)]
     pub overridden_by: Option<String>,
 }
 
@@ -75,11 +71,6 @@ impl RunApprovals {
         self.rules
             .iter()
             .any(|rule| rule.overridden_by.is_none() && rule.approved_by.len() + own(rule) < rule.required)
-    }
-
-    /// Whether to offer the caller a confirmation.
-    pub fn is_for_caller(&self) -> bool {
-        self.awaits_caller != Some(false)
     }
 
     /// Lists the approvals of each rule: `databases 1 of 2`.

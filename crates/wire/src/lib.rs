@@ -10,8 +10,8 @@
 //!
 //! Invariants:
 //! * Attributes are plain data, so serialization cannot fail and values round-trip.
-//! * Unknown fields are ignored and unknown states are preserved ([`RunState`]), so an older client works with a newer
-//!   daemon. New attributes need `#[serde(default)]`, so that a newer client works with an older daemon.
+//! * Unknown fields are ignored and unknown states are preserved ([`RunState`]). A client that can't read a document of
+//!   another release names both versions ([`VERSION_HEADER`]).
 //! * In an update request, an absent field is unchanged and `null` clears it ([`Patch`]). In a create request, both
 //!   select the default.
 //! * A field's doc comment is its description in the OpenAPI document.

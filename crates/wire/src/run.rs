@@ -131,7 +131,6 @@ pub struct ShownVariable {
 #[serde(rename_all = "kebab-case")]
 pub struct RunExtension {
     /// The run's origin, including values that Terraform Enterprise clients do not know, such as `signalbox-cli`.
-    #[serde(default)]
     pub source: String,
     /// The state.
     pub state: RunState,
@@ -179,20 +178,16 @@ pub struct PlanCounts {
     /// Resources to destroy, including replacements.
     pub destroy: u64,
     /// Resources to remove from the state without destroying them.
-    #[serde(default)]
     pub forget: u64,
     /// Resources to update in place.
     pub change: u64,
     /// Resources to create, including replacements.
     pub add: u64,
     /// Resources to import.
-    #[serde(default)]
     pub import: u64,
     /// Resources that get a new address.
-    #[serde(default)]
     pub r#move: u64,
     /// Whether the plan changes outputs, and no resource.
-    #[serde(default)]
     pub outputs_only: bool,
 }
 
@@ -288,7 +283,7 @@ impl WaitReason {
         reasons.first()?.next_step.as_deref()
     }
 
-    /// Words a run's next step for a list, with its first warning or note. `waits_for` stands in with an older daemon.
+    /// Words a run's next step for a list, with its first warning or note. `waits_for` stands in if the reasons carry no step.
     pub fn sentence(reasons: &[Self], waits_for: &str) -> String {
         let Some(step) = Self::next_step_of(reasons) else { return format!("Waiting for {waits_for}.") };
         let detail = step.warnings.iter().chain(&step.notes).next();
@@ -430,11 +425,11 @@ mod tests {
 
     #[test]
     fn plan_counts_name_what_has_no_symbol() {
-        let old: PlanCounts = serde_json::from_str(r#"{"add": 1, "change": 2, "destroy": 0}"#).unwrap();
+        let plain = PlanCounts { add: 1, change: 2, ..PlanCounts::default() };
         let forgets = PlanCounts { forget: 1, r#move: 2, ..PlanCounts::default() };
-        assert_eq!(old.to_string(), "+1 ~2 -0");
+        assert_eq!(plain.to_string(), "+1 ~2 -0");
         assert_eq!(forgets.to_string(), "+0 ~0 -0 (1 forget, 2 moves)");
         assert_eq!(PlanCounts { outputs_only: true, ..PlanCounts::default() }.to_string(), "outputs only");
-        assert!(forgets.is_destructive() && !old.is_destructive() && forgets > old);
+        assert!(forgets.is_destructive() && !plain.is_destructive() && forgets > plain);
     }
 }

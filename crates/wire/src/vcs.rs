@@ -143,7 +143,6 @@ pub struct Interruption {
     /// The IDs of the affected workspaces that the caller may read.
     pub workspaces: BTreeSet<String>,
     /// Whether pushes arrive, but pull requests cannot be read, or statuses and comments cannot be sent.
-    #[serde(default)]
     pub only_statuses: bool,
 }
 

@@ -224,7 +224,6 @@ pub struct WorkspaceExtension {
     /// file.
     pub source: Option<WorkspaceSource>,
     /// The Terraform version that runs use; `latest` if unknown.
-    #[serde(default)]
     pub terraform_version_in_use: Option<String>,
     /// Why the Terraform version could not be determined.
     pub terraform_version_unknown: Option<String>,
@@ -233,7 +232,6 @@ pub struct WorkspaceExtension {
     /// When the workspace was removed from the config file.
     pub removed_at: Option<Timestamp>,
     /// The location in the config file, such as `signalbox.hcl:12`; `null` for an API-managed workspace.
-    #[serde(default)]
     pub defined_at: Option<String>,
     /// The drift status, if drift detection is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -314,7 +312,6 @@ pub struct WorkspaceCounts {
     /// Counts by the status of the current run. Workspaces without runs are omitted.
     pub by_run_status: BTreeMap<Text, u64>,
     /// How many of the pending runs are held by a failure in another workspace.
-    #[serde(default)]
     pub held: u64,
 }
 

@@ -180,7 +180,7 @@ fn document(user: &User, run: &Run, workspace: &Workspace, readiness: &Readiness
         confirmed_by: run.approvals().confirmations.iter().map(|one| one.by.clone()).collect(),
         rules: rules.collect(),
         authors: authors.into_iter().cloned().collect(),
-        awaits_caller: Some(may_confirm && readiness.awaits(&user.name)),
+        awaits_caller: may_confirm && readiness.awaits(&user.name),
         deadlock: readiness.approvals.iter().find(|tally| tally.is_impossible()).map(ToString::to_string),
         newer_commit: readiness.newer_commit.clone(),
     }

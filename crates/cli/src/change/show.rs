@@ -39,9 +39,7 @@ fn tally(change: &ChangeSummary) -> String {
 
 /// Fetches the change with its edits, and for JSON also with its groups.
 pub async fn fetch(id: &str, view: &View, context: &Context) -> Result<ChangeReview, Failure> {
-    let change = context.client.change_with_edits(id, &view.filter, context.output.json).await?;
-    // An older daemon has only groups.
-    Ok(if change.edits.is_some() { change } else { context.client.change(id, true).await? })
+    Ok(context.client.change_with_edits(id, &view.filter, context.output.json).await?)
 }
 
 pub(super) fn print(
@@ -114,13 +112,6 @@ pub fn text(change: &ChangeReview, view: &View, paint: Paint) -> String {
     lines.extend(
         change.edits.iter().flat_map(|edits| review::edits(edits, &change.workspaces(), view, paint)),
     );
-    for group in change.groups.iter().filter(|_| change.edits.is_none()) {
-        lines.push(line(&format!(
-            "{}: {} (upgrade the daemon to see the edits)",
-            change.names(&group.plans),
-            group.summary
-        )));
-    }
     let mut shared = change.errors();
     shared.retain(|(_, runs)| runs.len() > 1);
     for (error, runs) in &shared {

@@ -9,7 +9,7 @@ use review::Review;
 use review::edits::Edits;
 use wire::{NextStep, Offer, RunApprovals, RunOrigin, RunOverride, Turn, UnappliedCommits};
 
-use super::super::context::{Context, if_supported};
+use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
 use super::super::json_output::{RunDetails, WithUrl};
 use super::super::next_steps::{self, Step, next_steps};
@@ -38,9 +38,8 @@ pub(crate) struct RunReport {
     /// Fetched only for a plan that waits for more than the usual confirmation.
     approvals: Option<RunApprovals>,
     progress: Option<ApplyProgress>,
-    /// An older daemon has none.
-    origin: Option<RunOrigin>,
-    /// An older daemon has none.
+    origin: RunOrigin,
+    /// `None` if the run moved on while it was read, and had no reason to wait.
     step: Option<NextStep>,
     url: String,
 }
@@ -53,7 +52,7 @@ pub(super) async fn run(id: &str, view: View, verbose: bool, context: &Context) 
             &shown;
         let details =
             RunDetails::new(run, review.as_ref(), edits.as_ref(), progress.as_ref(), checks, tasks, events);
-        let details = details.with_controls(overrides, approvals.as_ref(), shown.origin.as_ref());
+        let details = details.with_controls(overrides, approvals.as_ref(), &shown.origin);
         let details = details.with_next_step(shown.step.as_ref());
         let details = details.with_review_error(shown.plan_log.as_ref().map(|_| UNREVIEWABLE));
         output.document(&WithUrl { document: details, url: &shown.url }, false)?;
@@ -89,10 +88,10 @@ impl RunReport {
         let approvals = if is_controlled { client.approvals(id).await.ok() } else { None };
         Ok(Self {
             // The run may have moved on since it was read.
-            step: if_supported(client.next_step(id).await)?
+            step: Some(client.next_step(id).await?)
                 .filter(|step| step.status == run.status_label())
                 .or_else(|| run.next_step().cloned()),
-            origin: if_supported(client.run_origin(id).await)?,
+            origin: client.run_origin(id).await?,
             url: client.run_page(run.workspace_name.as_deref().unwrap_or_default(), &run.id).await?.into(),
             run,
             overrides,
@@ -174,13 +173,12 @@ impl RunReport {
 
     /// Renders the run's details, and every planned change.
     fn render_plan(&self, now: Timestamp, paint: Paint) -> String {
-        let Self { run, checks, tasks, review, .. } = self;
+        let Self { run, checks, tasks, review, origin, .. } = self;
         let mut text = String::new();
         let canceling = if run.is_canceling() { ", canceling" } else { "" };
         let id = paint.with(paint::HEADING, &terminal::line(&run.id));
         // Writing to a `String` cannot fail.
         let _ = writeln!(text, "{id}  {}{canceling}", paint.state(run));
-        let origin = self.origin.clone().unwrap_or_default();
         let authors =
             self.approvals.iter().map(|approvals| &approvals.authors).find(|authors| !authors.is_empty());
         let others = [
@@ -190,7 +188,7 @@ impl RunReport {
             ("URL", self.url.clone()),
         ];
         let others = others.map(|(name, value)| (name, terminal::line(&value)));
-        for (name, value) in fields(run, &origin, checks, review.as_ref(), now).into_iter().chain(others) {
+        for (name, value) in fields(run, origin, checks, review.as_ref(), now).into_iter().chain(others) {
             if !value.is_empty() {
                 let _ = writeln!(text, "{} {value}", paint.with(paint::FAINT, &format!("{name:<11}")));
             }
@@ -221,15 +219,10 @@ impl RunReport {
                 let _ = writeln!(text, "{}", line.trim_end());
             }
         }
-        match (&self.edits, review) {
-            (Some(edits), _) => {
-                // Here, the empty line goes before each part.
-                let lines = reviewing::edits(edits, &[], &self.view, paint);
-                text.extend((!lines.is_empty()).then(|| format!("\n{}", lines.join("\n"))));
-            }
-            // An older daemon has no edits.
-            (None, Some(review)) => text += &reviewing::sections(review, usize::MAX, "", paint),
-            (None, None) => {}
+        if let Some(edits) = &self.edits {
+            // Here, the empty line goes before each part.
+            let lines = reviewing::edits(edits, &[], &self.view, paint);
+            text.extend((!lines.is_empty()).then(|| format!("\n{}", lines.join("\n"))));
         }
         if let Some(log) = &self.plan_log {
             let heading = paint.with(paint::BAD, &format!("{UNREVIEWABLE}. This is the plan's log:"));
@@ -361,7 +354,7 @@ mod tests {
             commits: Default::default(),
             approvals: None,
             progress: None,
-            origin: None,
+            origin: RunOrigin::default(),
             step: serde_json::from_value(
                 json!({ "turn": "you", "sentence": "A policy failed. You can override it." }),
             )

@@ -75,7 +75,7 @@ async fn unknown_run_state_is_preserved() {
         let mut newer = run(State::Applied, "");
         newer["data"]["attributes"]["signalbox"] = json!({
             "state": "assessing:running", "state-name": "Assessing", "is-final": is_final, "waits-for": null,
-            "error": null,
+            "error": null, "source": "tfe-api",
         });
         let (_server, client) = mock_response("200 OK", newer.to_string()).await;
         let run = client.run("run-1").await.unwrap();
