@@ -69,7 +69,6 @@ use axum::Router;
 use tower_http::normalize_path::NormalizePath;
 
 pub use crate::accept::accept_each;
-use crate::jsonapi::ApiError;
 pub use crate::jsonapi::UrlSigningKeyError;
 pub use crate::operation::{
     Audit, BodyInfo, Content, Operation, Parameter, Permission, SchemaOf, Success, Variable,
@@ -90,7 +89,7 @@ pub fn router(state: ApiState) -> Router {
         .fold(Router::new(), |router, operation| router.route(operation.path, operation.route()));
     let router = routes
         .fallback(unsupported::refuse)
-        .method_not_allowed_fallback(async || ApiError::absent("this endpoint does not support this method"))
+        .method_not_allowed_fallback(unsupported::refuse_method)
         .with_state(state);
     // Some clients send a trailing slash, which HCP Terraform ignores.
     Router::new().fallback_service(NormalizePath::trim_trailing_slash(jsonapi::layered(router)))

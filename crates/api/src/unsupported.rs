@@ -1,6 +1,7 @@
 //! Error messages for unsupported Terraform Enterprise features, with alternatives (docs/reference/api-coverage.md).
 
 use axum::http::Uri;
+use axum::response::{IntoResponse as _, Response};
 
 use crate::jsonapi::ApiError;
 
@@ -48,8 +49,17 @@ const FEATURES: &[(&[&str], &str)] = &[
 ];
 
 /// Handles unmatched routes with a 404, which is how clients detect a missing feature.
-pub(crate) async fn refuse(uri: Uri) -> ApiError {
+pub(crate) async fn refuse(uri: Uri) -> Response {
     let feature =
         uri.path().rsplit('/').find_map(|part| FEATURES.iter().find(|(words, _)| words.contains(&part)));
-    feature.map_or_else(ApiError::no_such_endpoint, |(_, instead)| ApiError::absent(instead))
+    unknown_route(feature.map_or_else(ApiError::no_such_endpoint, |(_, instead)| ApiError::absent(instead)))
+}
+
+/// Handles a known path with another method.
+pub(crate) async fn refuse_method() -> Response {
+    unknown_route(ApiError::absent("this endpoint does not support this method"))
+}
+
+fn unknown_route(error: ApiError) -> Response {
+    ([(wire::UNKNOWN_ROUTE_HEADER, "true")], error).into_response()
 }

@@ -3,7 +3,6 @@
 use jiff::Timestamp;
 use wire::{AuditLine, AuditSentences, AuditTopic};
 
-use crate::http::unexpected;
 use crate::{Client, ClientError};
 
 /// Selects entries of the audit log. Empty text selects all.
@@ -65,6 +64,6 @@ impl Client {
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let lines = self.bytes(url.clone(), &query).await?;
         let entries = serde_json::Deserializer::from_slice(&lines).into_iter();
-        entries.collect::<Result<_, _>>().map_err(|error| unexpected(&url, error))
+        entries.collect::<Result<_, _>>().map_err(|error| self.unexpected(&url, error))
     }
 }

@@ -5,6 +5,9 @@ use std::fmt;
 use reqwest::StatusCode;
 use url::Url;
 
+/// This program's version.
+pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
+
 /// One error from an error response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
@@ -110,6 +113,18 @@ pub enum ClientError {
         /// The problem with the response.
         why: String,
     },
+    /// A daemon of another version lacks the route, or its response can't be read.
+    #[error(
+        "the daemon has version {daemon}, and this program has version {VERSION}; install signalbox {daemon} here ({path}: {why})"
+    )]
+    OtherVersion {
+        /// The daemon's version.
+        daemon: String,
+        /// The request's path.
+        path: String,
+        /// The problem with the response.
+        why: String,
+    },
     /// The daemon's address is invalid.
     #[error("{address:?} is not a valid daemon address: {why}")]
     BadAddress {
@@ -140,14 +155,13 @@ impl ClientError {
             ),
             Self::BadAddress { .. } => Some("an address looks like http://127.0.0.1:8080"),
             Self::Server { .. } => Some("see the daemon's log"),
-            Self::Unexpected { .. } => {
-                Some("does something else listen at this address, or a much older release?")
-            }
+            Self::Unexpected { .. } => Some("does something else listen at this address?"),
             Self::Forbidden(_)
             | Self::NotFound(_)
             | Self::Conflict(_)
             | Self::Invalid(_)
             | Self::File { .. }
+            | Self::OtherVersion { .. }
             | Self::BadToken => None,
         }
     }

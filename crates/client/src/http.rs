@@ -1,7 +1,7 @@
 //! The HTTP transport: authentication, timeouts, retries and error mapping.
 
 use std::convert::Infallible;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use http_body_util::BodyDataStream;
@@ -16,7 +16,7 @@ use url::Url;
 use wire::{Document, Identifier, Many, One};
 
 use crate::document::{self, FromDocument};
-use crate::error::{ClientError, Problem};
+use crate::error::{ClientError, Problem, VERSION};
 use crate::page::Page;
 
 pub(crate) const MEDIA_TYPE: &str = "application/vnd.api+json";
@@ -49,6 +49,8 @@ pub struct Client {
     pub(crate) reconnect_timeout: Duration,
     timeout: Duration,
     organization: Arc<OnceLock<String>>,
+    /// The version in the latest response, if it is not this program's. An upgrade can change it while a run is followed.
+    other_version: Arc<Mutex<Option<String>>>,
 }
 
 impl Client {
@@ -86,6 +88,7 @@ impl Client {
             reconnect_timeout: RECONNECT_TIMEOUT,
             timeout: REQUEST_TIMEOUT,
             organization,
+            other_version: Arc::default(),
         })
     }
 
@@ -159,7 +162,7 @@ impl Client {
             return Ok(known);
         }
         let first = self.organizations().await?.into_iter().next();
-        let first = first.ok_or_else(|| unexpected(&self.base, "it has no organization"))?;
+        let first = first.ok_or_else(|| self.unexpected(&self.base, "it has no organization"))?;
         Ok(self.organization.get_or_init(|| first))
     }
 
@@ -212,7 +215,7 @@ impl Client {
         let Many { data, included, meta, .. }: Many<T::Attributes> =
             self.json(self.request(Method::GET, &url).query(query), &url).await?;
         let items = data.into_iter().map(|resource| T::from_document_of(resource, &included));
-        let items = items.collect::<document::Result<_>>().map_err(|why| unexpected(&url, why))?;
+        let items = items.collect::<document::Result<_>>().map_err(|why| self.unexpected(&url, why))?;
         Ok(Page { items, pagination: meta.and_then(|meta| meta.pagination) })
     }
 
@@ -268,7 +271,7 @@ impl Client {
     /// Resolves a URL from a response against the daemon's base URL.
     pub(crate) fn resolve_url(&self, address: &str, from: &Url) -> Result<Url, ClientError> {
         let url = Url::options().base_url(Some(&self.base)).parse(address);
-        url.map_err(|error| unexpected(from, format_args!("the address {address:?}: {error}")))
+        url.map_err(|error| self.unexpected(from, format_args!("the address {address:?}: {error}")))
     }
 
     /// Fetches plain JSON instead of a JSON:API document.
@@ -290,7 +293,7 @@ impl Client {
         if json.is_empty() {
             return Ok(None);
         }
-        serde_json::from_slice(&json).map(Some).map_err(|error| unexpected(&url, error))
+        serde_json::from_slice(&json).map(Some).map_err(|error| self.unexpected(&url, error))
     }
 
     /// Sends a POST request with a longer timeout, for operations that wait on an external service. Decodes plain JSON.
@@ -301,12 +304,12 @@ impl Client {
     ) -> Result<T, ClientError> {
         let response = self.send(self.post_request(&url, body).timeout(4 * REQUEST_TIMEOUT), &url).await?;
         let body = response.bytes().await.map_err(|error| self.unreachable(&error))?;
-        serde_json::from_slice(&body).map_err(|error| unexpected(&url, error))
+        serde_json::from_slice(&body).map_err(|error| self.unexpected(&url, error))
     }
 
     async fn one<T: FromDocument>(&self, request: RequestBuilder, url: &Url) -> Result<T, ClientError> {
         let One { data, included, .. }: One<T::Attributes> = self.json(request, url).await?;
-        T::from_document_of(data, &included).map_err(|why| unexpected(url, why))
+        T::from_document_of(data, &included).map_err(|why| self.unexpected(url, why))
     }
 
     pub(crate) async fn json<T: DeserializeOwned>(
@@ -315,7 +318,7 @@ impl Client {
         url: &Url,
     ) -> Result<T, ClientError> {
         let body = self.response_body(request, url).await?;
-        serde_json::from_slice(&body).map_err(|error| unexpected(url, error))
+        serde_json::from_slice(&body).map_err(|error| self.unexpected(url, error))
     }
 
     pub(crate) async fn response_body(
@@ -332,6 +335,11 @@ impl Client {
         // Boxed because the future holds two requests of about 1 KiB each.
         let response = Box::pin(self.send_with_retries(request));
         let response = response.await.map_err(|error| self.unreachable(&error))?;
+        let version = response.headers().get(wire::VERSION_HEADER).and_then(|value| value.to_str().ok());
+        let other_version = version.filter(|version| *version != VERSION).map(str::to_owned);
+        let lacks_route =
+            other_version.is_some() && response.headers().contains_key(wire::UNKNOWN_ROUTE_HEADER);
+        *self.other_version.lock().unwrap_or_else(PoisonError::into_inner) = other_version;
         let status = response.status();
         if status.is_success() {
             return Ok(response);
@@ -344,8 +352,9 @@ impl Client {
         Err(match status {
             StatusCode::UNAUTHORIZED => ClientError::Unauthorized { address: self.display_address() },
             StatusCode::FORBIDDEN => ClientError::Forbidden(problems),
+            StatusCode::NOT_FOUND if lacks_route => self.unexpected(url, problems),
             // The daemon always includes an error document with a 404.
-            StatusCode::NOT_FOUND if problems.0.is_empty() => unexpected(url, "404 without a reason"),
+            StatusCode::NOT_FOUND if problems.0.is_empty() => self.unexpected(url, "404 without a reason"),
             StatusCode::NOT_FOUND => ClientError::NotFound(problems),
             StatusCode::CONFLICT => ClientError::Conflict(problems),
             StatusCode::BAD_REQUEST
@@ -355,7 +364,7 @@ impl Client {
             | StatusCode::UNPROCESSABLE_ENTITY => ClientError::Invalid(problems),
             StatusCode::TOO_MANY_REQUESTS => ClientError::Server { status: status.as_u16(), problems },
             _ if status.is_server_error() => ClientError::Server { status: status.as_u16(), problems },
-            _ => unexpected(url, format_args!("it responded with {status}")),
+            _ => self.unexpected(url, format_args!("it responded with {status}")),
         })
     }
 
@@ -370,6 +379,15 @@ impl Client {
         match service.oneshot(request.build()?.try_into()?).await {
             Ok(response) => Ok(response),
             Err(never) => match never {},
+        }
+    }
+
+    /// The error for a response that this program can't use. If the daemon has another version, that is the likely cause.
+    pub(crate) fn unexpected(&self, url: &Url, why: impl std::fmt::Display) -> ClientError {
+        let why = why.to_string();
+        match self.other_version.lock().unwrap_or_else(PoisonError::into_inner).clone() {
+            Some(daemon) => ClientError::OtherVersion { daemon, path: url.path().to_owned(), why },
+            None => ClientError::Unexpected { url: url.clone(), why },
         }
     }
 
@@ -408,10 +426,6 @@ fn authorization(token: &str) -> Result<HeaderValue, ClientError> {
         .ok_or(ClientError::BadToken)?;
     value.set_sensitive(true);
     Ok(value)
-}
-
-pub(crate) fn unexpected(url: &Url, why: impl std::fmt::Display) -> ClientError {
-    ClientError::Unexpected { url: url.clone(), why: why.to_string() }
 }
 
 #[cfg(test)]

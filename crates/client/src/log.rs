@@ -5,7 +5,6 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use wire::{ExecutedStep, LogPart};
 
-use crate::http::unexpected;
 use crate::{Client, ClientError, LogChunk, Stage};
 
 /// The position from which to read a log.
@@ -42,7 +41,7 @@ impl Client {
             LogPosition::Last(bytes) => ("last", bytes.to_string()),
         };
         let part: LogPart = self.get_json(url.clone(), &[query]).await?;
-        let bytes = STANDARD.decode(part.data).map_err(|error| unexpected(&url, error))?;
+        let bytes = STANDARD.decode(part.data).map_err(|error| self.unexpected(&url, error))?;
         let chunk = LogChunk { offset: part.offset, bytes: Bytes::from(bytes) };
         Ok(LogView { chunk, length: part.length, complete: part.complete })
     }

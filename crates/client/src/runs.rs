@@ -5,7 +5,6 @@ use review::{Review, Values};
 use url::Url;
 use wire::{Attributes as _, Body, Comment, CommentAttributes, CreateRun};
 
-use crate::http::unexpected;
 use crate::{Apply, Client, ClientError, NewRun, Page, Plan, PolicyCheck, Run, RunEvent, Stage, TaskStage};
 
 /// The related resources to fetch with a run.
@@ -293,10 +292,9 @@ impl Client {
     }
 
     async fn read_log(&self, url: &str) -> Result<Vec<u8>, ClientError> {
-        let url = Url::options()
-            .base_url(Some(self.address()))
-            .parse(url)
-            .map_err(|error| unexpected(self.address(), format_args!("the address of a log: {error}")))?;
+        let url = Url::options().base_url(Some(self.address())).parse(url).map_err(|error| {
+            self.unexpected(self.address(), format_args!("the address of a log: {error}"))
+        })?;
         // One request from the start: a request at the end of a running stage's log would wait for more.
         self.bytes(url, &[]).await.map(unframed)
     }

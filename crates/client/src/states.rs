@@ -9,7 +9,6 @@ use wire::{
     WorkspaceLimits,
 };
 
-use crate::http::unexpected;
 use crate::{Client, ClientError};
 
 impl Client {
@@ -21,7 +20,7 @@ impl Client {
             Err(ClientError::NotFound(_)) => return Ok(None),
             Err(error) => return Err(error),
         };
-        let missing = || unexpected(&url, "its response has no download URL for the state");
+        let missing = || self.unexpected(&url, "its response has no download URL for the state");
         let address = version.attributes.hosted_state_download_url.as_deref().ok_or_else(missing)?;
         self.bytes(self.resolve_url(address, &url)?, &[]).await.map(Some)
     }
@@ -127,7 +126,7 @@ impl Client {
         let body = Body::new(StateVersionAttributes::TYPE, attributes);
         let url = self.v2(["workspaces", workspace_id, "state-versions"]);
         let announced: StateVersion = self.post(url.clone(), &body).await?;
-        let missing = || unexpected(&url, "its response has no upload URL for the state");
+        let missing = || self.unexpected(&url, "its response has no upload URL for the state");
         let address = announced.attributes.hosted_state_upload_url.as_deref().ok_or_else(missing)?;
         let opened = tokio::fs::File::open(file).await.map_err(unreadable)?;
         self.put_file(self.resolve_url(address, &url)?, opened, length).await?;

@@ -78,6 +78,12 @@ mod vcs;
 mod workspace;
 mod workspace_status;
 
+/// The response header with the daemon's version.
+pub const VERSION_HEADER: &str = "x-signalbox-version";
+
+/// The response header that marks the 404 of a route which the daemon lacks. Other 404s concern a record or a permission.
+pub const UNKNOWN_ROUTE_HEADER: &str = "x-signalbox-unknown-route";
+
 /// A string that is often a constant.
 pub type Text = std::borrow::Cow<'static, str>;
 

@@ -71,6 +71,8 @@ async fn responses_include_version_headers() {
         assert_eq!(headers["tfp-api-version"], "2.6", "{path}");
         assert_eq!(headers["tfp-appname"], "Terraform Enterprise");
         assert_eq!(headers["x-tfe-version"], "v202507-1");
+        assert_eq!(headers[wire::VERSION_HEADER], env!("CARGO_PKG_VERSION"));
+        assert_eq!(headers.contains_key(wire::UNKNOWN_ROUTE_HEADER), path == "/nowhere", "{path}");
     }
 }
 

@@ -8,7 +8,6 @@ use wire::LogEvent;
 
 use super::Update;
 use super::source::{Incoming, Source};
-use crate::http::unexpected;
 use crate::sse::Event;
 use crate::{Client, ClientError, Stage};
 
@@ -77,9 +76,9 @@ impl Follower {
                     }
                     Ok(ChunkUpdate::Gap { from }) => {
                         let why = format!("it left out the bytes {} to {from} of a log", self.position);
-                        return self.end(unexpected(self.source.url(), why));
+                        return self.end(self.source.unexpected(why));
                     }
-                    Err(why) => return self.end(unexpected(self.source.url(), why)),
+                    Err(why) => return self.end(self.source.unexpected(why)),
                 },
                 _ => {}
             }

@@ -4,7 +4,6 @@ use futures::stream::{BoxStream, StreamExt as _};
 
 use super::Update;
 use super::source::{Incoming, Source};
-use crate::http::unexpected;
 use crate::runs::INCLUDE;
 use crate::{Client, ClientError, Run};
 
@@ -50,7 +49,7 @@ impl Follower {
             }
             let run = Run::from_document(&event.data).map_err(|why| {
                 self.finished = true;
-                unexpected(self.source.url(), why)
+                self.source.unexpected(why)
             })?;
             self.finished = run.is_final();
             if self.last.as_ref() != Some(&run) {

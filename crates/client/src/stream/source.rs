@@ -11,7 +11,6 @@ use reqwest::Method;
 use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderName};
 use url::Url;
 
-use crate::http::unexpected;
 use crate::sse::{Event, Parser};
 use crate::{Client, ClientError};
 
@@ -59,8 +58,8 @@ impl Source {
         Self { client, url, connection: None, outage: None, retry: None }
     }
 
-    pub(super) fn url(&self) -> &Url {
-        &self.url
+    pub(super) fn unexpected(&self, why: impl std::fmt::Display) -> ClientError {
+        self.client.unexpected(&self.url, why)
     }
 
     /// Drops the connection, so that the next call reconnects.
@@ -100,7 +99,7 @@ impl Source {
                     Err(StreamError::Failed(_)) => {
                         self.client.connection_error("the connection was interrupted")
                     }
-                    Err(StreamError::Unreadable(error)) => return Err(unexpected(&self.url, error)),
+                    Err(StreamError::Unreadable(error)) => return Err(self.unexpected(error)),
                 },
             };
             self.connection = None;
@@ -132,7 +131,7 @@ impl Source {
         let content_type = response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
         if !content_type.is_some_and(|given| given.starts_with(EVENT_STREAM)) {
             let given = content_type.unwrap_or("nothing");
-            return Err(unexpected(&self.url, format_args!("it sent {given} instead of an event stream")));
+            return Err(self.unexpected(format_args!("it sent {given} instead of an event stream")));
         }
         Ok(Connection {
             body: response.bytes_stream().boxed(),

@@ -151,6 +151,33 @@ async fn non_daemon_responses_are_unexpected() {
     assert!(matches!(client.run("run-1").await, Err(ClientError::Unexpected { .. })));
 }
 
+const NOT_FOUND: &str = r#"{"errors":[{"status":"404","title":"not found"}]}"#;
+
+#[tokio::test]
+async fn daemon_of_another_version_is_named() {
+    for (head, body) in [
+        ("404 Not Found\r\nx-signalbox-version: 99.0.0\r\nx-signalbox-unknown-route: true", NOT_FOUND),
+        ("200 OK\r\nx-signalbox-version: 99.0.0", "{}"),
+    ] {
+        let (_server, client) = mock_response(head, body.to_owned()).await;
+        // This request reads an ordinary 404 as a run without a plan.
+        let told = client.review("run-1").await.unwrap_err().to_string();
+        assert!(told.contains(concat!("this program has version ", env!("CARGO_PKG_VERSION"))), "{told}");
+        assert!(told.contains("install signalbox 99.0.0"), "{told}");
+    }
+}
+
+#[tokio::test]
+async fn version_is_not_blamed_without_cause() {
+    let (_server, client) =
+        mock_response("404 Not Found\r\nx-signalbox-version: 99.0.0", NOT_FOUND.to_owned()).await;
+    assert!(matches!(client.run("run-1").await, Err(ClientError::NotFound(_))));
+
+    let same = concat!("200 OK\r\nx-signalbox-version: ", env!("CARGO_PKG_VERSION"));
+    let (_server, client) = mock_response(same, "{}".to_owned()).await;
+    assert!(matches!(client.run("run-1").await, Err(ClientError::Unexpected { .. })));
+}
+
 #[tokio::test]
 async fn connection_refused_has_helpful_message() {
     let error =
