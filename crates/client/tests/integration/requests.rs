@@ -73,10 +73,10 @@ async fn run_state_comes_from_daemon() {
 async fn unknown_run_state_is_preserved() {
     for is_final in [false, true] {
         let mut newer = run(State::Applied, "");
-        newer["data"]["attributes"]["signalbox"] = json!({
-            "state": "assessing:running", "state-name": "Assessing", "is-final": is_final, "waits-for": null,
-            "error": null, "source": "tfe-api",
-        });
+        let own = &mut newer["data"]["attributes"]["signalbox"];
+        own["state"] = json!("assessing:running");
+        own["state-name"] = json!("Assessing");
+        own["is-final"] = json!(is_final);
         let (_server, client) = mock_response("200 OK", newer.to_string()).await;
         let run = client.run("run-1").await.unwrap();
         assert_eq!((run.state(), run.state_name(), run.is_final()), (None, "Assessing", is_final));
