@@ -72,7 +72,7 @@ pub(crate) async fn whoami(Context { client, output }: &Context) -> Result<(), F
 /// Reads the token from stdin without echo.
 fn read_token(address: &str, output: Output) -> Result<String, Failure> {
     let line = secret::line(&format!("Your token for {}: ", terminal::line(address)), output)?;
-    let token = files::text::decode(line.as_bytes())
+    let token = files::text::decode(&line)
         .map_err(|error| Failure::usage(format!("can't read the token: {}", error.problem()), error.fix()))?
         .trim();
     if token.is_empty() {

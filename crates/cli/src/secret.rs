@@ -11,10 +11,11 @@ use super::output::Output;
 const MAX_BYTES: u64 = 1 << 20;
 
 /// Reads one line. On a terminal it shows the prompt, and does not echo.
-pub(super) fn line(prompt: &str, output: Output) -> io::Result<String> {
-    let (stdin, mut line) = (io::stdin(), String::new());
+pub(super) fn line(prompt: &str, output: Output) -> io::Result<Vec<u8>> {
+    let stdin = io::stdin();
+    let mut line = Vec::new();
     if !stdin.is_terminal() {
-        return stdin.lock().read_line(&mut line).map(|_| line);
+        return stdin.lock().read_until(b'\n', &mut line).map(|_| line);
     }
     let before = tcgetattr(&stdin).ok();
     // Disable echo before prompting, because the user may type immediately.
@@ -23,7 +24,7 @@ pub(super) fn line(prompt: &str, output: Output) -> io::Result<String> {
         let _ = tcsetattr(&stdin, OptionalActions::Flush, &silent);
     }
     output.prompt(prompt);
-    let read = stdin.lock().read_line(&mut line);
+    let read = stdin.lock().read_until(b'\n', &mut line);
     if let Some(before) = before {
         // Flushing discards the rest of a pasted secret, which the shell would otherwise run.
         let _ = tcsetattr(&stdin, OptionalActions::Flush, &before);
@@ -38,7 +39,7 @@ pub(super) fn read(what: &str, output: Output) -> Result<String, Failure> {
         Failure::usage(format!("can't read the {what} from stdin: {problem}"), fix)
     };
     let bytes = if io::stdin().is_terminal() {
-        line(&format!("Enter the {what} (one line): "), output).map(String::into_bytes)
+        line(&format!("Enter the {what} (one line): "), output)
     } else {
         files::text::read_stream(io::stdin().lock(), MAX_BYTES)
     };
