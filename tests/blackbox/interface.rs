@@ -14,30 +14,31 @@ const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 /// The pages under `docs` that promise nothing.
 const OUTSIDE_MANUAL: [&str; 2] = ["docs/internals", "docs/operations/upgrading.md"];
 
-fn collect_code_words(path: &Path, words: &mut BTreeSet<String>) {
+fn manual(path: &Path) -> String {
     if OUTSIDE_MANUAL.iter().any(|outside| path.ends_with(outside)) {
-        return;
-    }
-    if path.is_dir() {
-        path.read_dir().unwrap().for_each(|entry| collect_code_words(&entry.unwrap().path(), words));
+        String::new()
+    } else if path.is_dir() {
+        path.read_dir().unwrap().map(|entry| manual(&entry.unwrap().path())).collect()
     } else if path.extension().is_some_and(|extension| extension == "md") {
-        let text = std::fs::read_to_string(path).unwrap();
-        // A fence has an odd number of backticks too.
-        let code = text.split('`').skip(1).step_by(2);
-        words.extend(code.flat_map(|code| code.split(is_separator)).map(str::to_owned));
+        std::fs::read_to_string(path).unwrap()
+    } else {
+        String::new()
     }
+}
+
+fn is_in_manual(line: &str) -> bool {
+    ["README.md", "docs"].iter().any(|part| shows(&manual(&Path::new(ROOT).join(part)), line))
 }
 
 fn is_separator(character: char) -> bool {
     !character.is_alphanumeric() && !matches!(character, '-' | '_')
 }
 
-/// Whether the manual has the last name of a field or a route as code. It abbreviates paths, so the rest is not compared.
-fn is_in_manual(line: &str) -> bool {
-    let mut words = BTreeSet::new();
-    for part in ["README.md", "docs"] {
-        collect_code_words(&Path::new(ROOT).join(part), &mut words);
-    }
+/// Whether the text has the last name of a field or a route as code. It abbreviates paths, so the rest is not compared.
+fn shows(text: &str, line: &str) -> bool {
+    // A fence has an odd number of backticks too.
+    let code = text.split('`').skip(1).step_by(2);
+    let words = BTreeSet::from_iter(code.flat_map(|code| code.split(is_separator)));
     let name = match line.split_once(' ') {
         Some((route, _)) if route.starts_with('/') => route.rsplit('/').find(|part| !part.starts_with('{')),
         _ => line.rsplit(is_separator).find(|part| !part.is_empty()),
@@ -60,13 +61,14 @@ fn assert_stable(name: &str, listed: &str, current: &BTreeSet<String>, is_promis
 
 #[test]
 fn only_what_the_manual_shows_is_promised() {
+    let text = "`…/actions/waive` and `runs/{run}` are never-shown\n```json\n{\"cursor\": 1}\n```";
     for line in
         ["/api/signalbox/v1/runs/{run}/actions/waive POST", "/api/v2/runs/{run} GET", "audit: .cursor"]
     {
-        assert!(is_in_manual(line), "{line}");
+        assert!(shows(text, line), "{line}");
     }
     for line in ["/api/v2/runs/{run}/never-shown GET", "run list: .runs[].never_shown"] {
-        assert!(!is_in_manual(line), "{line}");
+        assert!(!shows(text, line), "{line}");
     }
 }
 
