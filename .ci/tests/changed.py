@@ -59,7 +59,7 @@ COVERAGE = {
     "tests/blackbox/support": [Tests(BLACKBOX), Tests(EXTENDED)],
     "tests/clients": [Tests(CLIENTS)],
     "tests/interface": [Tests(BLACKBOX, "interface::")],
-    "tests/kept": [Tests(BLACKBOX, "upgrade::")],
+    "tests/kept": [Tests(BLACKBOX, "upgrade::"), Tests(CLUSTER, "cluster/test_kept_data.py")],
     "tests/plans": [Tests(CRATES, "--package=review")],
     "tests/real/conftest.py": HARNESS_USERS,
     "tests/real/harness": HARNESS_USERS,

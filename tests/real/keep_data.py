@@ -23,6 +23,10 @@ from harness.workflow import await_status, connect, nth_run, run_of, runs
 
 # The tests' forge listens on any port, so the daemon reaches it as its proxy.
 FORGE = "http://forge.test"
+NAMES = (
+    *("app", "downstream", "waiting", "paused", "overridden", "pushed", "approved", "frozen"),
+    *("undone", "repaired", "rolled-back", "hotfixed", "stopped", "failed", "emptied"),
+)
 SIZES = ("big", "little")
 SECRET = "password-of-the-workspace"
 POLICIES = {
@@ -60,93 +64,79 @@ def facts(answer: Any) -> Any:
 class Story:
     """Each workspace is named after the situation that it is left in."""
 
-    def __init__(self, daemon: Daemon, repository: Repository, number: int) -> None:
+    def __init__(self, daemon: Daemon, repository: Repository) -> None:
         self.daemon = daemon
         self.repository = repository
-        self.format = number
         self.runs: dict[str, str] = {}
         self.tokens: dict[str, str] = {}
-        self.lists = ["v2/organizations/acme/workspaces", "v2/organizations/acme/teams"]
-        self.names = ["app", "downstream", "waiting", "paused", "overridden", "pushed"]
-        self.names += ["approved", "frozen"] * (number >= 5)
-        self.names += ["undone", "repaired", "rolled-back", "hotfixed", "stopped", "failed", "emptied"] * (
-            number >= 7
-        )
+        self.proposal = ""
+        self.lists = ["v2/organizations/acme/workspaces?page[size]=100", "v2/organizations/acme/teams"]
 
     def tell(self) -> None:
-        files = {f"{name}/main.tf": root("small") for name in self.names} | {"live/web/main.tf": root("")}
+        files = {f"{name}/main.tf": root("small") for name in NAMES} | {"live/web/main.tf": root("")}
         self.repository.clone.push(files | {f"live/web/{size}.tfvars": f'size = "{size}"' for size in SIZES})
         self.configure("ada", "bob", "sam")
         self.daemon.start()
-        self.sync()
-        for name in self.names:
+        self.daemon.cli("vcs", "sync")
+        for name in NAMES:
             if name not in ("overridden", "approved", "downstream", "pushed"):
                 self.daemon.apply(name)
         self.triggered(1)
-        for part in (self.history, self.overrides, self.pause, self.api_workspace, self.people, self.waiting):
-            part()
-        if self.format >= 3:
-            self.pull_request()
-        if self.format >= 5:
-            self.discovery()
-            self.approval()
-            self.freeze()
-        if self.format >= 7:
-            self.undo()
-            self.repair()
-            self.trouble()
+        self.history()
+        self.overrides()
+        self.pause()
+        self.api_workspace()
+        self.people()
+        self.waiting()
+        self.pull_request()
+        self.discovery()
+        self.approval()
+        self.freeze()
+        self.undo()
+        self.repair()
+        self.trouble()
 
     def configure(self, *users: str) -> None:
         daemon = self.daemon
         daemon.token = "token-of-owner"
         daemon.extra_config = "".join(user_block(user, f"token-of-{user}") for user in users)
-        if self.format < 3:
-            daemon.extra_config = daemon.extra_config.replace("[", "").replace("]", "")
         daemon.extra_config += f'team "ops" {{ members = {json.dumps(users)} }}\n'
         write_files(daemon.directory / "policies", POLICIES)
         daemon.extra_config += 'policy_set "rules" {\npath = "./policies"\nworkspaces = ["overridden"]\n}\n'
-        if self.format >= 3:
-            connect(daemon, {"kind": "gitea", "url": FORGE, "token": self.repository.gitea.token})
-        if self.format >= 5:
-            daemon.extra_config += 'approval "reviews" {\nworkspaces = ["approved"]\nteams = ["ops"]\n}\n'
+        connect(daemon, {"kind": "gitea", "url": FORGE, "token": self.repository.gitea.token})
+        daemon.extra_config += 'approval "reviews" {\nworkspaces = ["approved"]\nteams = ["ops"]\n}\n'
         settings: dict[str, dict[str, object]] = {
             "waiting": {"sensitive_variables": {"password": SECRET}},
-            "downstream": {"run_triggers": ["app"]} if self.format >= 3 else {},
+            "downstream": {"run_triggers": ["app"]},
             "paused": {"auto_apply": True},
             "emptied": {"auto_apply": True},
             "pushed": {"auto_apply": True},
             "undone": {"auto_apply": True},
         }
         source = f'source "git" {{\nurl = "{FORGE}/acme/infra.git"\nref = "main"\n}}\n'
-        blocks = source + "vcs {\npush = true\npull_requests {}\n}\n" * (self.format >= 3)
-        for name in self.names:
+        blocks = source + "vcs {\npush = true\npull_requests {}\n}\n"
+        for name in NAMES:
             own = settings.get(name, {})
             # It ends with the story, because a check would be due whenever the data is opened.
-            drift = "drift_detection {}\n" * (name == "app" and not self.tokens and self.format >= 3)
+            drift = "drift_detection {}\n" * (name == "app" and not self.tokens)
             daemon.workspace(
                 name, blocks=blocks + drift, working_directory=name, access={"ops": "write"}, **own
             )
-        if self.format >= 5:
-            daemon.workspace("found", blocks=source, discover=["live/**"], access={"ops": "write"})
-
-    def sync(self) -> None:
-        if self.format >= 3:
-            self.daemon.cli("vcs", "sync")
+        daemon.workspace("found", blocks=source, discover=["live/**"], access={"ops": "write"})
 
     def push(self, name: str, text: str) -> Run:
         commit = self.repository.clone.reset().push({f"{name}/main.tf": text}, message=f"Change {name}")
-        self.sync()
-        return run_of(self.daemon, name, commit) if self.format >= 3 else self.daemon.run(name)
+        self.daemon.cli("vcs", "sync")
+        return run_of(self.daemon, name, commit)
 
     def start_as(self, user: str, name: str, *options: str) -> Run:
         started = self.daemon.cli("--json", "run", "start", name, *options, token=f"token-of-{user}")
         return Run(self.daemon, json.loads(started.stdout)["id"])
 
     def triggered(self, number: int) -> None:
-        if self.format >= 3:
-            run = nth_run(self.daemon, "downstream", number)
-            (run.expect("Needs Confirmation").confirm() if number == 1 else run).ends("Applied", "No Changes")
-            self.runs["trigger"] = run.id
+        run = nth_run(self.daemon, "downstream", number)
+        (run.expect("Needs Confirmation").confirm() if number == 1 else run).ends("Applied", "No Changes")
+        self.runs["trigger"] = run.id
 
     def history(self) -> None:
         push = self.push("app", root("medium")).expect("Needs Confirmation")
@@ -159,22 +149,20 @@ class Story:
         options = ("--plan-only", "--var", "size=huge", "--var", "password=password-of-a-run")
         self.start_as("sam", "app", *options, "-m", "Try «huge»").ends("Planned and Finished")
         self.start_as("sam", "app").ends("No Changes")
-        if self.format >= 3:
-            self.daemon.cli("drift", "check", "app")
-            wait_for("the check", lambda: all(run["status"] in FINAL for run in runs(self.daemon, "app")))
+        self.daemon.cli("drift", "check", "app")
+        wait_for("the check", lambda: all(run["status"] in FINAL for run in runs(self.daemon, "app")))
 
     def overrides(self) -> None:
         run = self.daemon.run("overridden").expect("Policy Override")
         [check] = self.daemon.api(f"runs/{run.id}/policy-checks")["data"]
         self.daemon.api(f"policy-checks/{check['id']}/actions/override", {"comment": "A test only"})
         self.runs["overridden"] = run.expect("Policy Checked").confirm().ends("Applied").id
-        if self.format >= 6:
-            self.daemon.cli("freeze", "start", "app", "--reason", "Incident 41")
-            run = self.push("app", root("large")).expect("Needs Confirmation")
-            run.act("override", "frozen", "--reason", "Fixes incident 41", "--yes").ends("Applied")
-            self.runs["thawed"] = run.id
-            self.triggered(3)
-            self.daemon.cli("freeze", "end")
+        self.daemon.cli("freeze", "start", "app", "--reason", "Incident 41")
+        run = self.push("app", root("large")).expect("Needs Confirmation")
+        run.act("override", "frozen", "--reason", "Fixes incident 41", "--yes").ends("Applied")
+        self.runs["thawed"] = run.id
+        self.triggered(3)
+        self.daemon.cli("freeze", "end")
 
     def pause(self) -> None:
         workspace = self.daemon.api("organizations/acme/workspaces/paused")["data"]["id"]
@@ -220,7 +208,9 @@ class Story:
         head = self.repository.clone.reset().push({"app/main.tf": root("tiny")}, "shrink")
         self.repository.open("shrink", "Shrink the server")
         self.proposal = head
-        wait_for("the pull request", lambda: self.sync() or self.repository.statuses(head))
+        wait_for(
+            "the pull request", lambda: self.daemon.cli("vcs", "sync") and self.repository.statuses(head)
+        )
 
     def discovery(self) -> None:
         for size in SIZES:
@@ -264,11 +254,10 @@ class Story:
     def settle(self) -> None:
         """Waits until the pull request is planned and reported, and only the intended runs are unfinished."""
         waiting = {self.runs.get(name) for name in ("waiting", "approved", "frozen", "emptied")}
-        if self.format >= 3:
-            self.sync()
-            await_status(self.repository, self.proposal, "success")
-            self.runs["pull-request"] = run_of(self.daemon, "app", self.proposal).id
-        for name in self.names:
+        self.daemon.cli("vcs", "sync")
+        await_status(self.repository, self.proposal, "success")
+        self.runs["pull-request"] = run_of(self.daemon, "app", self.proposal).id
+        for name in NAMES:
             wait_for(
                 f"the runs of {name}",
                 lambda name=name: all(
@@ -279,10 +268,10 @@ class Story:
     def answers(self) -> dict[str, Any]:
         """What this release says about its own data."""
         daemon = self.daemon
-        paths = [*self.lists, *["signalbox/v1/audit-log"] * (self.format >= 3)]
+        paths = [*self.lists, "signalbox/v1/audit-log"]
         logs = {}
         states = {}
-        for workspace in daemon.api("organizations/acme/workspaces")["data"]:
+        for workspace in daemon.api("organizations/acme/workspaces?page[size]=100")["data"]:
             name = workspace["attributes"]["name"]
             paths.append(f"v2/state-versions?filter[organization][name]=acme&filter[workspace][name]={name}")
             for version in document(daemon, paths[-1])["data"]:
@@ -309,7 +298,7 @@ def pack(directory: Path) -> bytes:
     return gzip.compress(buffer.getvalue(), mtime=0)
 
 
-def keep(number: int, uses_postgres: bool, work: Path, stack: ExitStack) -> Path:
+def keep(uses_postgres: bool, work: Path, stack: ExitStack) -> Path:
     gitea = stack.enter_context(closing(Gitea(work / "gitea")))
     repository = Repository(gitea, "infra", work / "clone")
     gitea.api("repos/acme/infra", {"private": False}, "PATCH")
@@ -319,15 +308,13 @@ def keep(number: int, uses_postgres: bool, work: Path, stack: ExitStack) -> Path
     daemon.server["max_requests_per_second"] = 1_000_000
     daemon.terraformrc("")
     daemon.env |= {"http_proxy": gitea.url, "no_proxy": "127.0.0.1"}
-    if number < 3:
-        write_files(daemon.home, {".gitconfig": f"[http]\nproxy = {gitea.url}\n"})
     if uses_postgres:
         postgres = stack.enter_context(closing(Postgres(work / "postgres", fsync="off")))
         daemon.server["database_url"] = postgres.database()
     else:
         # Only the version that made a plan can apply it, and `cargo test` uses the machine's own.
         daemon.env["PATH"] = ":".join(one for one in daemon.env["PATH"].split(":") if str(TOOLS) not in one)
-    story = Story(daemon, repository, number)
+    story = Story(daemon, repository)
     story.tell()
     story.settle()
 
@@ -353,13 +340,12 @@ def keep(number: int, uses_postgres: bool, work: Path, stack: ExitStack) -> Path
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("format", type=int)
     parser.add_argument("--postgres", action="store_true", help="keep a dump instead of SQLite and a backup")
     options = parser.parse_args()
     if sys.stdout.isatty():
         parser.error("standard output is a terminal. Redirect it to a file.")
     with ExitStack() as stack:
-        kept = keep(options.format, options.postgres, Path(tempfile.mkdtemp(dir=Path.home())), stack)
+        kept = keep(options.postgres, Path(tempfile.mkdtemp(dir=Path.home())), stack)
         sys.stdout.buffer.write(pack(kept))
 
 
