@@ -103,7 +103,7 @@ async fn warns_about_plaintext_until_rotation() {
 async fn backs_up_unmigrated_data() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).build();
     let kept = file(&world, "kept.tar.gz");
-    fs::write(&kept, include_bytes!("../kept/0.1.0.tar.gz")).unwrap();
+    fs::write(&kept, include_bytes!("../kept/migration-6.tar.gz")).unwrap();
     fs::create_dir_all(world.data_dir()).unwrap();
     let mut tar = std::process::Command::new("tar");
     assert!(

@@ -48,7 +48,7 @@ pub struct Kept {
 
 impl Kept {
     pub fn unpack(archive: &[u8]) -> Self {
-        let world = Setup::new().build();
+        let world = Setup::new().server("max_requests_per_second = 1000000").build();
         let file = world.path().join("kept.tar.gz");
         std::fs::write(&file, archive).unwrap();
         let mut unpack = Command::new("sh");
@@ -61,15 +61,23 @@ impl Kept {
         let server = own.split("organization =").next().unwrap();
         std::fs::write(world.config_file(), format!("{server}{}", read("team.hcl"))).unwrap();
         let forge = Forge::serve(world.path(), serde_json::from_str(&read("pulls.json")).unwrap());
-        let answers = serde_json::from_str(&read("answers.json")).unwrap();
+        // Format 2 showed the value of a sensitive run variable, which the upgrade must erase.
+        let answers = read("answers.json").replace(r#""\"password-of-a-run\"""#, "null");
+        let answers = serde_json::from_str(&answers).unwrap();
         Self { world, answers, forge }
     }
 
-    /// The repository's URL has no port, so the forge is reached as a proxy.
     pub fn start_daemon(&mut self) {
-        let path = format!("{}:{}", TERRAFORM.parent().unwrap().display(), std::env::var("PATH").unwrap());
-        let environment = [("PATH", &*path), ("http_proxy", self.forge.address()), ("no_proxy", "127.0.0.1")];
-        self.world.start_daemon_with_env(&environment);
+        self.world.start_daemon_with_env(&environment(&self.forge));
+    }
+
+    /// Runs `doctor --deep`, which decodes every record and verifies every file.
+    pub fn assert_intact(&self) {
+        let mut doctor = self.world.cli("owner");
+        doctor.args(["doctor", "--deep", "--config"]).arg(self.world.config_file());
+        let output = doctor.envs(environment(&self.forge)).output().unwrap();
+        let report = String::from_utf8_lossy(&output.stdout);
+        assert!(output.status.success() && report.contains("all intact"), "{report}");
     }
 
     /// The run with this part in the story, unless the format is too old for it.
@@ -116,6 +124,14 @@ impl Kept {
         let url = format!("{}/api/{path}", self.world.daemon().address);
         http().build().unwrap().get(url).bearer_auth(token).send().await.unwrap()
     }
+}
+
+/// The repository's URL has no port, so the forge is reached as a proxy.
+fn environment(forge: &Forge) -> [(&'static str, &str); 3] {
+    static PATH: LazyLock<String> = LazyLock::new(|| {
+        format!("{}:{}", TERRAFORM.parent().unwrap().display(), std::env::var("PATH").unwrap())
+    });
+    [("PATH", &PATH), ("http_proxy", forge.address()), ("no_proxy", "127.0.0.1")]
 }
 
 /// Whether `found` has every recorded member and element. It may have more.

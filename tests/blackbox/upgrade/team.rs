@@ -37,7 +37,7 @@ formats! {
 }
 
 async fn continues(format: u8, mut kept: Kept) {
-    assert!(run_with_config_ok(&kept.world, &["doctor", "--deep"]).contains("all intact"));
+    kept.assert_intact();
     kept.start_daemon();
     kept.world.kill_daemon();
     kept.start_daemon();
@@ -61,9 +61,11 @@ async fn continues(format: u8, mut kept: Kept) {
         assert_eq!(output(world, "approved", "size").await, "large");
 
         let frozen = kept.run("frozen").await.unwrap();
-        assert!(cli(world, &["run", "show", &frozen.id]).contains("Incident 42"));
+        let shown = cli(world, &["run", "show", &frozen.id]);
+        assert!(shown.contains("Confirmed, frozen") && shown.contains("Incident 42"), "{shown}");
         assert_eq!(output(world, "frozen", "size").await, "small");
-        cli(world, &["freeze", "end"]);
+        // The end of the freeze would replace a plan that is more than a day old.
+        cli(world, &["run", "override", &frozen.id, "frozen", "--reason", "Resolved", "--yes"]);
         world.reaches(&frozen, "Applied").await;
         assert_eq!(output(world, "frozen", "size").await, "large");
     }
@@ -75,7 +77,7 @@ async fn continues(format: u8, mut kept: Kept) {
         }
         assert_eq!(kept.run("emptied").await.unwrap().state_name(), "Needs Confirmation");
     }
-    assert_still_usable(format, world).await;
+    assert_still_usable(format, &kept).await;
 
     // A token ends with the configured token that it was made with, which formats up to 6 did not record.
     let digest = store::Digest::of(token("ada").as_bytes()).to_string();
@@ -114,21 +116,30 @@ async fn restores(format: u8, mut kept: Kept) {
         assert!(["Discarded", "Canceled"].contains(&state.as_str()), "{state}");
     }
     assert_eq!(output(&kept.world, "waiting", "size").await, "small");
-    assert_still_usable(format, &kept.world).await;
+    assert_still_usable(format, &kept).await;
 }
 
 /// The upgrade must neither repeat a push nor plan the pull request again.
 async fn assert_no_new_runs(kept: &Kept) {
-    let path = "organizations/acme/runs?page[size]=100&filter[operation]=plan_only,plan_and_apply,refresh_only,destroy";
-    let listed = kept.world.api("owner", "GET", path, Value::Null).await.1;
-    let paths = listed["data"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|run| format!("v2/runs/{}", run["id"].as_str().unwrap()));
+    let mut paths = Vec::new();
+    let workspaces =
+        kept.world.api("owner", "GET", "organizations/acme/workspaces?page[size]=100", Value::Null).await.1;
+    for workspace in ids(&workspaces) {
+        let query = "page[size]=100&filter[operation]=plan_only,plan_and_apply,refresh_only,destroy";
+        let runs = kept
+            .world
+            .api("owner", "GET", &format!("workspaces/{workspace}/runs?{query}"), Value::Null)
+            .await
+            .1;
+        paths.extend(ids(&runs).map(|run| format!("v2/runs/{run}")));
+    }
     let is_run = |path: &&String| path.strip_prefix("v2/runs/").is_some_and(|id| !id.contains('/'));
     let recorded = kept.answers.documents.keys().filter(is_run).cloned();
     assert_eq!(BTreeSet::from_iter(paths), BTreeSet::from_iter(recorded));
+}
+
+fn ids(list: &Value) -> impl Iterator<Item = &str> {
+    list["data"].as_array().unwrap().iter().map(|one| one["id"].as_str().unwrap())
 }
 
 async fn assert_access_and_holds(format: u8, kept: &Kept) {
@@ -138,11 +149,7 @@ async fn assert_access_and_holds(format: u8, kept: &Kept) {
     let list = cli(&kept.world, &["workspace", "list"]);
     let paused = list.lines().filter(|line| line.contains("auto-apply paused by owner"));
     let paused = Vec::from_iter(paused.filter_map(|line| line.split_whitespace().next()));
-    assert_eq!(
-        paused,
-        if format >= 7 { &["paused", "stopped", "undone"][..] } else { &["paused"] },
-        "{list}"
-    );
+    assert_eq!(paused, if format >= 7 { &["paused", "undone"][..] } else { &["paused"] }, "{list}");
     if format >= 7 {
         assert_eq!(output(&kept.world, "undone", "size").await, "small");
         assert_eq!(kept.world.resources("repaired").await, ["terraform_data.host"]);
@@ -150,13 +157,14 @@ async fn assert_access_and_holds(format: u8, kept: &Kept) {
 }
 
 /// A new plan agrees with the stored state, and the daemon finds no damage.
-async fn assert_still_usable(format: u8, world: &World) {
+async fn assert_still_usable(format: u8, kept: &Kept) {
+    let world = &kept.world;
     for name in ["app"].into_iter().chain((format >= 5).then_some("found-web-big")) {
         let run = world.queue_as("ada", name, client::NewRun::default()).await;
         world.reaches(&run, "No Changes").await;
     }
     assert!(!world.database_contains("password-of-a-run"));
-    assert!(run_with_config_ok(world, &["doctor", "--deep"]).contains("all intact"));
+    kept.assert_intact();
 }
 
 async fn output(world: &World, workspace: &str, name: &str) -> Value {

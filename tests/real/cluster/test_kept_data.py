@@ -33,6 +33,7 @@ def test_dump_is_whole_and_its_plans_continue(daemon, postgres, forge, number):
     bare = daemon.directory / "forge/acme/infra.git"
     execute("git", "push", forge.clone.url, "refs/heads/*:refs/heads/*", cwd=bare)
     forge.open("shrink", "Shrink the server")
+    daemon.server["max_requests_per_second"] = 1_000_000
     daemon.token = "token-of-owner"
     daemon.env |= {"http_proxy": forge.gitea.url, "no_proxy": "127.0.0.1"}
     team = (daemon.directory / "team.hcl").read_text().replace("token-of-the-forge", forge.gitea.token)
@@ -51,8 +52,8 @@ def test_dump_is_whole_and_its_plans_continue(daemon, postgres, forge, number):
     if number >= 5:
         daemon.cli("run", "confirm", runs["approved"].id, "--yes", token="token-of-bob")
         runs["approved"].ends("Applied")
-        assert runs["frozen"].codes() == ["frozen"]
-        daemon.cli("freeze", "end")
-        runs["frozen"].ends("Applied")
+        assert runs["frozen"].show()["label"] == "Confirmed, frozen"
+        # The end of the freeze would replace a plan that is more than a day old.
+        runs["frozen"].act("override", "frozen", "--reason", "Resolved", "--yes").ends("Applied")
     command = ("signalbox", "doctor", "--deep", "--config", daemon.config)
     assert "all intact" in execute(*command, env=daemon.env, status=None).stdout

@@ -7,10 +7,14 @@ import pytest
 
 from harness.agent import Machine
 from harness.daemon import Daemon, Run
+from harness.git import local_repository
 from harness.samples import FIRST, SIMPLE, gated, large_configuration, seen_by_apply
 from harness.schema_cache import assert_served
 from harness.tools import PACKED, filesystem_mirror
+from harness.workflow import run_of, runs, watch
 from test_checkouts import hook
+from test_consent import PUSH, push, start
+from test_discovery import resource
 from test_schema_cache import TOPIC, declare
 
 OLD = Path.home().parent / "released"
@@ -58,17 +62,17 @@ def test_daemon_and_backup(request, storage, scratch, tmp_path):
     source = daemon.workspace("app", SIMPLE)
     daemon.workspace("slow", gated(scratch))
     daemon.start()
-    runs = start_runs(daemon, scratch)
+    started = start_runs(daemon, scratch)
     daemon.admin("backup", tmp_path / "backup")
     upgrade(daemon)
-    finish_runs(daemon, scratch, *runs)
+    finish_runs(daemon, scratch, *started)
 
     restored = Daemon(tmp_path / "restored")
     request.addfinalizer(restored.kill)
     restored.workspace("app", source)
     restored.admin("restore", tmp_path / "backup")
     restored.start()
-    assert Run(restored, runs[0].id).log() == runs[0].log()
+    assert Run(restored, started[0].id).log() == started[0].log()
     restored.run("app").expect("No Changes")
 
     daemon.stop()
@@ -81,7 +85,7 @@ def test_rolling_upgrade_with_an_older_agent(cluster, scratch):
     cluster.workspace("app", SIMPLE)
     cluster.workspace("slow", gated(scratch))
     cluster.start()
-    runs = start_runs(cluster, scratch)
+    started = start_runs(cluster, scratch)
     for node in (cluster.follower(), cluster.leader()):
         node.stop()
         cluster.leader(other_than=node)
@@ -89,7 +93,28 @@ def test_rolling_upgrade_with_an_older_agent(cluster, scratch):
         node.serve()
     cluster.leader()
     assert cluster.sql("SELECT count(*) FROM upgrades_due") == "0"
-    finish_runs(cluster, scratch, *runs)
+    finish_runs(cluster, scratch, *started)
+
+
+def test_confirmed_plan_waits_for_its_freeze_and_is_applied_once(daemon, scratch, tmp_path):
+    use_old(daemon)
+    clone = local_repository(tmp_path)
+    clone.push({"README.md": "Infrastructure\n"})
+    watch(daemon, "app", clone.url, PUSH)
+    start(daemon)
+    daemon.cli("freeze", "start", "app", "--reason", "Incident 42")
+    marker = scratch / "created"
+    frozen = run_of(daemon, "app", push(daemon, clone, {"envs/app/main.tf": resource(marker)}))
+    frozen.expect("Needs Confirmation").confirm()
+
+    upgrade(daemon)
+    daemon.cli("vcs", "sync")
+    assert frozen.codes() == ["frozen"]
+    assert not marker.exists()
+    daemon.cli("freeze", "end")
+    frozen.ends("Applied")
+    assert len(runs(daemon, "app")) == 1
+    assert marker.read_text() == "created\n"
 
 
 def test_waiting_plan_that_used_the_schema_cache_is_applied(daemon, moto):
