@@ -4,6 +4,7 @@ mod fixture;
 mod remote;
 mod settings_columns;
 mod upgrade;
+mod upgrade_steps;
 
 use std::fs::{self, File};
 use std::io::{Cursor, Read as _};

@@ -1,0 +1,50 @@
+//! The steps that convert rows. The black-box tests run them on the data of each earlier release.
+
+use encryption::Keyring;
+use sqlx::sqlite::SqliteConnectOptions;
+use sqlx::{ConnectOptions as _, Executor as _, SqliteConnection};
+use store::{Storage, Store, UpgradeStep};
+
+use super::DATABASE;
+use super::fixture::populated;
+
+const FORGET_CAUSES: &str =
+    "INSERT INTO tracked (kind, owner, name, data) VALUES ('relabeling', '', '', 'null');
+    UPDATE runs SET facts = json_remove(facts, '$.cause') WHERE json_valid(facts);
+    DELETE FROM tracked WHERE kind = 'relabeling'";
+
+/// More than two batches. The facts of the first copy are damaged.
+const COPY_FINAL_RUN: &str = "CREATE TEMP TABLE copies AS
+        WITH RECURSIVE numbers(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 1100)
+        SELECT run.* FROM (SELECT * FROM runs WHERE final = 1 LIMIT 1) run, numbers;
+    UPDATE copies SET seq = 100 + rowid, id = 'copy-' || rowid, facts = iif(rowid = 1, '{spoiled', facts);
+    INSERT INTO runs SELECT * FROM copies";
+
+async fn without_cause(db: &mut SqliteConnection) -> Vec<String> {
+    sqlx::query_scalar("SELECT id FROM runs WHERE facts NOT LIKE '%\"cause\"%'").fetch_all(db).await.unwrap()
+}
+
+#[tokio::test]
+async fn rows_are_converted_once_and_past_a_damaged_one() {
+    let dir = tempfile::tempdir().unwrap();
+    let keys = Keyring::default();
+    populated(dir.path(), &keys).await.close().await;
+    let mut db = SqliteConnectOptions::new().filename(dir.path().join(DATABASE)).connect().await.unwrap();
+    db.execute(FORGET_CAUSES).await.unwrap();
+    db.execute("INSERT INTO upgrades_due VALUES (1), (2)").await.unwrap();
+    // As after a crash between the migration and its steps.
+    let report = store::examine(&Storage::local(dir.path(), &keys), true).await.unwrap();
+    assert_eq!(report.problems, []);
+    db.execute(COPY_FINAL_RUN).await.unwrap();
+
+    let store = Store::open(dir.path()).await.unwrap();
+    assert!(!store.is_upgrade_due(UpgradeStep::RunFacts).await.unwrap());
+    store.close().await;
+    assert_eq!(without_cause(&mut db).await, ["copy-1"]);
+    let refused = db.execute("UPDATE runs SET error = 'later' WHERE final = 1").await.unwrap_err();
+    assert!(refused.to_string().contains("a final run never changes"), "{refused}");
+
+    db.execute(FORGET_CAUSES).await.unwrap();
+    Store::open(dir.path()).await.unwrap().close().await;
+    assert!(without_cause(&mut db).await.len() > 1100, "the step has run again");
+}
