@@ -61,4 +61,5 @@ class Selection(unittest.TestCase):
                 if command == REAL:
                     assert (ROOT / "tests/real" / selector).exists(), selector
                 elif command == BLACKBOX and selector:
-                    assert (ROOT / "tests/blackbox" / selector.replace("::", ".rs")).exists(), selector
+                    module = ROOT / "tests/blackbox" / selector.removesuffix("::")
+                    assert module.is_dir() or module.with_suffix(".rs").exists(), selector
