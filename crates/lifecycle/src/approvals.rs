@@ -205,23 +205,4 @@ mod tests {
             [None, None]
         );
     }
-
-    #[test]
-    fn record_of_format_5_is_read() {
-        let stored = r#"{"authors": {"users": ["ada"], "unknown": null}, "confirmations": [{"by": "bob", "is-carried": false}],
-            "overridden": {}, "was-frozen": true}"#;
-
-        let approvals: Approvals = serde_json::from_str(stored).unwrap();
-
-        let authors = approvals.authors.as_ref().unwrap();
-        assert!(
-            authors.is_provisional
-                && authors.all[0].users.contains("ada")
-                && approvals.is_confirmed_by("bob")
-        );
-        assert_eq!(
-            serde_json::from_value::<Approvals>(serde_json::to_value(&approvals).unwrap()).unwrap(),
-            approvals
-        );
-    }
 }

@@ -29,7 +29,8 @@ pub enum UpgradeStep {
 /// Until these are done, runs may be unreadable.
 pub(crate) const OF_ROWS: [UpgradeStep; 2] = [UpgradeStep::RunFacts, UpgradeStep::RunPlans];
 
-const BATCH: i64 = 500;
+/// How many rows one statement examines, because PostgreSQL must answer in time even if none of them matches.
+const BATCH: usize = 500;
 
 pub(crate) async fn is_due(db: &mut Db, step: UpgradeStep) -> Result<bool, Error> {
     let select = query("SELECT step FROM upgrades_due WHERE step = $1").bind(step as i64);
@@ -75,25 +76,22 @@ impl Rewrite {
     /// A damaged column is left for `doctor` to report.
     async fn apply(&self, db: &mut Db) -> Result<(), Error> {
         let Self { column, candidates, edit } = self;
-        let mut after = 0_i64;
-        loop {
-            let select = format!(
-                "SELECT seq, {column}, source, options FROM runs WHERE seq > $1 AND ({candidates}) \
-                 ORDER BY seq LIMIT {BATCH}"
-            );
-            let rows = Statement::new(select).bind(after).fetch_all(db).await?;
-            if rows.is_empty() {
-                return Ok(());
-            }
-            for row in rows {
-                after = row.try_get("seq")?;
+        let all: Vec<i64> = query("SELECT seq FROM runs ORDER BY seq").all(db).await?;
+        let select = format!(
+            "SELECT seq, {column}, source, options FROM runs WHERE seq BETWEEN $1 AND $2 AND ({candidates})"
+        );
+        let update = format!("UPDATE runs SET {column} = $2 WHERE seq = $1");
+        for batch in all.chunks(BATCH) {
+            let select = Statement::new(select.clone()).bind(batch[0]).bind(batch[batch.len() - 1]);
+            for row in select.fetch_all(db).await? {
                 let text = |name: &str| row.try_get::<&str>(name).unwrap_or_default();
                 let json = |name: &str| serde_json::from_str::<Value>(text(name)).unwrap_or_default();
                 if let Some(edited) = edit(json(column), text("source"), &json("options")) {
-                    let update = Statement::new(format!("UPDATE runs SET {column} = $2 WHERE seq = $1"));
-                    update.bind(after).bind(edited.to_string()).execute(db).await?;
+                    let seq: i64 = row.try_get("seq")?;
+                    Statement::new(update.clone()).bind(seq).bind(edited.to_string()).execute(db).await?;
                 }
             }
         }
+        Ok(())
     }
 }

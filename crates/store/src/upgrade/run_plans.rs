@@ -37,11 +37,15 @@ mod tests {
 
     #[test]
     fn pooled_authors_become_one_provisional_contribution() {
-        let plan = json!({ "approvals": { "authors": { "users": ["ada"], "unknown": null } } });
+        let plan = json!({ "approvals": {
+            "authors": { "users": ["ada"], "unknown": null }, "confirmations": [{ "by": "bob", "is-carried": false }],
+            "overridden": {}, "was-frozen": true,
+        } });
         let plan = reshape(plan).unwrap();
         let approvals: Approvals = serde_json::from_value(plan["approvals"].clone()).unwrap();
         let expected = Contributions { all: vec![Authors::user("ada")], is_provisional: true };
         assert_eq!(approvals.authors, Some(expected));
+        assert!(approvals.is_confirmed_by("bob") && approvals.was_frozen);
         assert_eq!(reshape(plan), None);
     }
 
