@@ -21,7 +21,8 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
     super::rejected_reload::warn(context).await;
     match command {
         WorkspaceCommand::List { search, project, tag, sort } => {
-            let filter = WorkspaceFilter { search, tags: tag, ..WorkspaceFilter::default() };
+            let filter =
+                WorkspaceFilter { search, tags: tag, with_labels: true, ..WorkspaceFilter::default() };
             let is_filtered = project.is_some() || filter != WorkspaceFilter::default();
             let (found, warnings) =
                 tokio::join!(find(&filter, project.as_deref(), context), Box::pin(Warnings::load(client)));
@@ -34,7 +35,7 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
         }
         WorkspaceCommand::Show { workspace } => {
             let found = names::workspace(&workspace.workspace, context).await?;
-            show(&found, &Warnings::load(client).await?, context).await
+            show(&client.labeled_workspace(&found.id).await?, &Warnings::load(client).await?, context).await
         }
         WorkspaceCommand::Create { name, options } => {
             done(&workspaces::create(name, &options, context).await?, "created", context).await
@@ -74,7 +75,7 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
 
 async fn done(workspace: &Workspace, what: &str, context: &Context) -> Result<(), Failure> {
     if context.output.json {
-        let workspace = context.client.workspace(&workspace.name).await?;
+        let workspace = context.client.labeled_workspace(&workspace.id).await?;
         let warnings = Warnings::load(&context.client).await?;
         return context.output.document(&WorkspaceJson::new(&workspace, &warnings), false);
     }

@@ -18,13 +18,15 @@ pub struct WorkspaceFilter {
     pub project_id: Option<String>,
     /// An API sort key, such as `attention` or `-plan`. The default order is by name.
     pub sort: Option<String>,
+    /// Whether to include each workspace's project and tag bindings.
+    pub with_labels: bool,
 }
 
 impl WorkspaceFilter {
     fn query(&self, page: u32, size: u32) -> Vec<(&'static str, String)> {
         let names = Vec::from_iter(self.tags.iter().map(String::as_str).filter(|tag| !tag.contains('=')));
         let all = [
-            (INCLUDE.0, INCLUDE.1.to_owned()),
+            include(self.with_labels),
             ("page[number]", page.to_string()),
             ("page[size]", size.to_string()),
             ("search[name]", self.search.clone().unwrap_or_default()),
@@ -37,10 +39,14 @@ impl WorkspaceFilter {
     }
 }
 
-const INCLUDE: (&str, &str) = (
-    "include",
-    "current_run,current_run.plan,current_run.apply,current_run.created_by,locked_by,project,effective_tag_bindings",
-);
+/// Labels cost the daemon a count of each project's workspaces, so they are included only on request.
+fn include(with_labels: bool) -> (&'static str, String) {
+    let labels = if with_labels { ",project,effective_tag_bindings" } else { "" };
+    (
+        "include",
+        format!("current_run,current_run.plan,current_run.apply,current_run.created_by,locked_by{labels}"),
+    )
+}
 
 impl Client {
     /// The user that the token belongs to.
@@ -108,7 +114,12 @@ impl Client {
     /// [`ClientError::NotFound`] if the workspace does not exist.
     pub async fn workspace(&self, name: &str) -> Result<Workspace, ClientError> {
         let url = self.v2(["organizations", self.organization().await?, "workspaces", name]);
-        self.get(url, &[(INCLUDE.0, INCLUDE.1.to_owned())]).await
+        self.get(url, &[include(false)]).await
+    }
+
+    /// Fetches a workspace by ID, with its current run, its project and its tag bindings.
+    pub async fn labeled_workspace(&self, id: &str) -> Result<Workspace, ClientError> {
+        self.get(self.v2(["workspaces", id]), &[include(true)]).await
     }
 
     /// Locks a workspace, so that its runs stay pending until it is unlocked.

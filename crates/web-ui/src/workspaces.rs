@@ -221,6 +221,7 @@ pub(crate) async fn list(
         run_statuses: group.map(Group::filter).unwrap_or_default(),
         project_id: text(&wanted.project),
         sort: Some(wanted.order().to_owned()),
+        with_labels: true,
     };
     let number = wanted.page.parse().unwrap_or(1).max(1);
     let attention =

@@ -3,7 +3,7 @@
 use askama::Template;
 use axum::extract::{Form, Path};
 use axum::response::{Html, Response};
-use client::{Client, Grant, Scope};
+use client::{Client, Grant, Scope, Workspace};
 use wire::Notification;
 
 use crate::form::{Field, FormPage, Submitted, lines};
@@ -28,8 +28,7 @@ struct SettingsPage {
 pub(super) async fn show(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Html<String>> {
     let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "settings").await?;
     let id = &head.workspace.id;
-    let project = head.workspace.project.clone();
-    let tags = head.workspace.tags.clone();
+    let Workspace { project, tags, .. } = client.labeled_workspace(id).await?;
     let notifications = unless_hidden(client.notifications(&Scope::Workspace(id.clone())).await)?;
     let grants = client.grants(id).await?;
     let of_file = client.file_settings(id).await?;
