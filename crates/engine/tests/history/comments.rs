@@ -50,6 +50,8 @@ impl World {
         let covered = if wording == Wording::Plan { BTreeSet::new() } else { self.covered(&pull, &command) };
         let warned = covered.iter().filter(|_| self.is_up()).filter_map(|run| self.find_run(*run));
         let warned = Vec::from_iter(warned.filter(|run| self.was_warned(run)).map(|run| run.id));
+        let shown = covered.iter().filter(|_| self.is_up() && command.contains("--shown"));
+        let shown = Vec::from_iter(shown.copied().filter(|run| self.shows_warning(*run)));
         let outside = &mut *self.outside.lock();
         let remarks = &mut outside.forge.remarks;
         match comment {
@@ -68,6 +70,10 @@ impl World {
                     ..Remark::reply(pull.number, String::new())
                 });
                 // The apply may begin before the oracle reads the audit log.
+                shown
+                    .into_iter()
+                    .filter(|_| may_apply)
+                    .for_each(|run| self.oracle.accept_taints(outside, run));
                 warned
                     .into_iter()
                     .filter(|_| may_apply)

@@ -151,6 +151,7 @@ impl World {
     ) -> Option<Run> {
         let stored = self.find_run(run)?;
         let was_warned = stored.plan.is_some() && self.was_warned(&stored);
+        let shows_warning = self.shows_warning(run);
         let earlier = {
             let outside = &mut *self.outside.lock();
             let was_ignored = self.oracle.ignores(outside, run, by);
@@ -167,6 +168,8 @@ impl World {
         if let Err(refusal) = &reply {
             self.oracle.trace.push(format!("  refused: {refusal}"));
             self.outside.lock().ledger.retract_confirmation(run, earlier);
+        } else if shows_warning {
+            self.oracle.accept_taints(&self.outside.lock(), run);
         }
         reply.ok()
     }

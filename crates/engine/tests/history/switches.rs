@@ -88,9 +88,14 @@ impl Action {
     pub const fn switch(self) -> Option<Switch> {
         use Action::*;
         Some(match self {
-            Git(Change::Push(_) | Change::PushLayout(_) | Change::Amend(_) | Change::Rewind) => {
-                Switch::Pushes
-            }
+            Git(
+                Change::Push(_)
+                | Change::PushLayout(_)
+                | Change::Amend(_)
+                | Change::Rewind
+                | Change::Clear(_)
+                | Change::Remove(..),
+            ) => Switch::Pushes,
             Git(Change::Open(..) | Change::OpenLayout(..)) => Switch::PullRequests,
             Schedule(..) | ScheduleAll(_) => Switch::Schedules,
             Drift(_) | User(_, Operation::CheckDrift) => Switch::Drift,
@@ -99,7 +104,7 @@ impl Action {
             Config(_, Edit::Pool) => Switch::Agents,
             Configure(..) | Config(..) | RotateSecret | EditPolicy => Switch::ConfigEdits,
             Fail(..) | Slow(..) | ProviderError => Switch::CommandFaults,
-            UndoChange(_) => Switch::Undo,
+            UndoChange(_) | User(_, Operation::Undo) => Switch::Undo,
             Comment(_) => Switch::Comments,
             Forge(_) => Switch::ForgeFaults,
             Stop(_) | Restart(_) | CrashAfter(..) => Switch::Crashes,

@@ -9,7 +9,7 @@ use lifecycle::{RunCause, Stage, State};
 use store::{JournalEntry, PageRequest, Run};
 
 use crate::oracle::facts::{Origin, RunFacts, Verdict, require};
-use crate::oracle::{drift, reports};
+use crate::oracle::{branches, drift, reports};
 use crate::process::now;
 use crate::settings::{Feature, Workspace};
 use crate::simulation::repository::Commit;
@@ -149,6 +149,10 @@ impl World {
             let shows_cause =
                 stored.pause.is_some() || stored.restored_at.is_some() || stored.hold_reason().is_some();
             self.oracle.check_branch(&self.outside.lock(), *workspace, shows_cause)?;
+            if self.is_up_to_date(*workspace) && !self.has(Feature::LocalBackend) {
+                let state = self.states(*workspace, 1).pop().unwrap_or_default();
+                branches::check_up_to_date(&self.outside.lock(), *workspace, &state)?;
+            }
         }
         let outside = &mut *self.outside.lock();
         require(outside.revisions.has_fetched(&outside.repository), "the last push was never fetched")?;

@@ -280,6 +280,21 @@ impl World {
                 .is_some()
     }
 
+    /// Whether the page of an unfinished run has any warning.
+    pub fn shows_warning(&self, id: RunId) -> bool {
+        self.readiness()
+            .iter()
+            .any(|(run, readiness)| run.id == id && readiness.reasons_to_select().count() > 0)
+    }
+
+    /// Whether lists and pages call the workspace up to date.
+    pub fn is_up_to_date(&self, workspace: Workspace) -> bool {
+        let id = self.ids[&workspace];
+        let found =
+            self.call_engine(async |engine| watcher::Watcher::new(engine).branch_statuses(Some(id)).await);
+        found.unwrap().iter().any(|one| one.status == lifecycle::branch::Status::UpToDate)
+    }
+
     pub fn fail(&self, violation: &str) -> ! {
         let statuses = self.outside.lock().forge.statuses.clone();
         let statuses = String::from_iter(statuses.iter().map(|status| format!("\n{status:?}")));

@@ -46,7 +46,9 @@ impl World {
         let is_left = |run: &&SeenRun| run.change == Some(change) && !run.has_succeeded();
         for id in Vec::from_iter(self.oracle.seen.iter().filter(is_left).map(|run| run.id)) {
             if self.call_engine(async |engine| engine.discard_in_change(OWNER, id, None).await).is_ok() {
-                self.oracle.refuse(id);
+                self.oracle.refuse(&self.outside.lock(), id);
+            } else if !self.oracle.seen(id).state.is_final() {
+                self.oracle.taint_stopped(&self.outside.lock(), id);
             }
         }
         self.oracle.count("discarded changes");
@@ -63,6 +65,7 @@ impl World {
     /// Selects everything from the last review, and nothing explicitly.
     pub fn confirm_reviewed(&mut self) {
         for (run, shown_state, token) in self.oracle.reviewed.clone() {
+            let was_warned = self.shows_warning(run);
             let selected = Selected { run, token: &token, is_explicit: false };
             let Some(stored) = self.send_confirmation(run, Person::Owner, async |engine| {
                 engine.confirm_selected(OWNER, selected, None).await
@@ -78,7 +81,7 @@ impl World {
             };
             let violations = [
                 (!shown_state.waits_for_person(), "had no plan when it was reviewed"),
-                (self.was_warned(&stored), "has a warning"),
+                (was_warned, "has a warning"),
                 (stored.plan.unwrap().destructions > 0, "is destructive"),
                 (is_outdated, "is outdated"),
             ];

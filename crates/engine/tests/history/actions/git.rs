@@ -37,6 +37,10 @@ impl Layout {
 #[derive(Debug, Clone, Copy)]
 pub enum Change {
     Push(Edits),
+    /// Pushes a commit without any of the workspace's resources.
+    Clear(Workspace),
+    /// Pushes a commit that deletes one file.
+    Remove(Workspace, File),
     /// Pushes a commit that undoes the last one.
     Revert,
     /// Force-pushes the parent of `main`.
@@ -64,6 +68,18 @@ impl Change {
         Some(match self {
             Self::Push(edits) => {
                 repository.push(repository.edited(repository.main, edits), None);
+                "pushes"
+            }
+            Self::Clear(workspace) => {
+                let mut files = repository.edited(repository.main, &[(workspace, File::NoMain)]);
+                files.retain(|(directory, file), _| *directory != workspace || *file == File::NoMain);
+                repository.push(files, None);
+                "pushes that delete everything"
+            }
+            Self::Remove(workspace, file) => {
+                let mut files = repository.get(repository.main).files.clone();
+                files.remove(&(workspace, file))?;
+                repository.push(files, None);
                 "pushes"
             }
             Self::Revert => {

@@ -72,6 +72,8 @@ pub enum Operation {
     RollBack(usize),
     /// Queues `state rm` of a resource.
     Forget,
+    /// Undoes the last apply of this workspace alone.
+    Undo,
     CheckDrift,
 }
 

@@ -32,7 +32,7 @@ impl World {
                 engine.stop_in_change(OWNER, run.id, interrupts_apply, None).await
             });
             match (stopped, self.find_run(run.id)) {
-                (Ok(()), _) if run.state.is_final() => self.oracle.refuse(run.id),
+                (Ok(()), _) if run.state.is_final() => self.oracle.refuse(&self.outside.lock(), run.id),
                 (Ok(()), Some(now)) if !now.has_launched_apply() => {
                     self.outside.lock().ledger.run(run.id).is_rejected = true
                 }
@@ -91,6 +91,16 @@ impl World {
             let queued = self.request(|engine| async move { engine.undo(OWNER, undone, undo).await });
             self.oracle.count(if queued.is_ok() { "undos" } else { "workspaces left out of an undo" });
         }
+        Some(())
+    }
+
+    /// Undoes the last apply of one workspace.
+    pub fn undo_run(&mut self, workspace: Workspace) -> Option<()> {
+        let is_applied =
+            |run: &&RunFacts| run.is_full() && run.commit.is_some() && run.state == State::Applied;
+        let undone = self.oracle.runs_of(workspace).rfind(is_applied)?.id;
+        self.request(|engine| async move { engine.undo(OWNER, undone, ChangeId::generate()).await }).ok()?;
+        self.oracle.count("undos");
         Some(())
     }
 

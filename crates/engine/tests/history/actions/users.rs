@@ -69,6 +69,7 @@ impl World {
                     .id;
                 self.call_engine(async |engine| engine.release_run(OWNER, run, None).await).ok()?;
                 self.oracle.released.insert(run);
+                self.oracle.accept_taints(&self.outside.lock(), run);
                 self.oracle.count("releases");
             }
             Operation::Retry(skip) => {
@@ -87,6 +88,7 @@ impl World {
             }
             Operation::PushState => self.push_state(workspace)?,
             Operation::RollBack(versions) => self.roll_back(workspace, versions)?,
+            Operation::Undo => self.undo_run(workspace)?,
             Operation::Forget => self.forget(workspace)?,
             Operation::CheckDrift => {
                 let at = now();

@@ -96,12 +96,12 @@ impl Rounds {
         self.git(1.0, &[Push(change)]);
         self.one_of(0.15, &[Slow(workspace, Command::Apply), Fail(workspace, Command::Apply)]);
         self.confirm_each(0.9, false);
-        self.one_of(0.15, &[CancelChange, Git(Push(&[(Net, A)]))]);
+        self.one_of(0.15, &[CancelChange, DiscardChange, Git(Push(&[(Net, A)]))]);
         if self.dice.chance(0.25) {
             self.one_of(1.0, &[User(workspace, Forget)]);
             self.one_of(0.7, &[User(workspace, Confirm)]);
         }
-        self.one_of(1.0, &[UndoChange(0), UndoChange(0), UndoChange(0), UndoChange(1)]);
+        self.one_of(1.0, &[UndoChange(0), UndoChange(0), UndoChange(0), UndoChange(1), User(Net, Undo)]);
         self.one_of(
             0.3,
             &[Fail(workspace, Command::Apply), User(workspace, Discard), Git(Push(change)), Git(Revert)],

@@ -296,7 +296,13 @@ impl Rounds {
 
     fn push(&mut self) -> Action {
         let edits = self.edits();
-        Git(self.dice.weighted(&[(12, Push(edits)), (2, Amend(edits)), (3, Revert), (3, Rewind)]))
+        Git(self.dice.weighted(&[
+            (12, Push(edits)),
+            (2, Amend(edits)),
+            (3, Revert),
+            (3, Rewind),
+            (1, Clear(Net)),
+        ]))
     }
 
     fn queue(&mut self, workspace: Workspace) -> Action {

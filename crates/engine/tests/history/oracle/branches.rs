@@ -5,6 +5,26 @@ use lifecycle::State;
 use super::facts::{Oracle, RunFacts, Verdict, require};
 use crate::settings::{Kind, Workspace};
 use crate::simulation::outside::Outside;
+use crate::simulation::repository::File;
+use crate::simulation::state;
+
+/// A workspace is called up to date only if the infrastructure that its state knows is what its branch declares.
+pub fn check_up_to_date(outside: &Outside, workspace: Workspace, state: &state::State) -> Verdict {
+    let Some(current) = outside.revisions.current(workspace) else { return Ok(()) };
+    let files = &outside.repository.get(outside.revisions.all[current].commits[0]).files;
+    let own = files.iter().filter(|(path, _)| path.0 == workspace && path.1 != File::NoMain);
+    let mut declared = Vec::from_iter(own.map(|(_, content)| *content));
+    // No one has looked for drift yet.
+    let existing =
+        outside.ledger.refresh(state).into_iter().filter(|(address, _)| !address.ends_with("main"));
+    let mut existing = Vec::from_iter(existing.map(|(_, value)| value % 1000));
+    declared.sort_unstable();
+    existing.sort_unstable();
+    require(
+        declared == existing,
+        &format!("{workspace:?} is called up to date, but has {existing:?} instead of {declared:?}"),
+    )
+}
 
 impl Oracle {
     /// `shows_cause` is whether the workspace is paused, held or restored.

@@ -151,6 +151,8 @@ pub struct Oracle {
     pub checked: BTreeMap<RunId, RunId>,
     /// When users last requested drift checks.
     pub check_requests: BTreeMap<Workspace, Timestamp>,
+    /// The edits that no person has accepted since they were stopped, undone or warned of.
+    pub taints: Vec<super::taint::Taint>,
     pub fairness: super::fairness::Fairness,
     pub journal_position: i64,
     pub trace: Vec<String>,

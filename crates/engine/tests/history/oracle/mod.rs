@@ -1,6 +1,6 @@
 //! Judges what Signalbox did by what was pushed and what users decided. It uses none of Signalbox's own rules.
 
-mod branches;
+pub mod branches;
 mod consent;
 pub mod drift;
 pub mod facts;
@@ -15,6 +15,7 @@ pub mod revisions;
 mod runs;
 pub mod seen;
 mod settings;
+mod taint;
 mod teardown;
 mod undo;
 mod vouching;

@@ -9,7 +9,8 @@ use crate::simulation::outside::Outside;
 
 impl Oracle {
     /// Notes that a user has discarded the change of a run that had ended.
-    pub fn refuse(&mut self, id: RunId) {
+    pub fn refuse(&mut self, outside: &Outside, id: RunId) {
+        self.taint_stopped(outside, id);
         self.seen.iter_mut().filter(|run| run.id == id).for_each(|run| run.is_refused = true);
         self.count("discarded changes of replaced runs");
     }

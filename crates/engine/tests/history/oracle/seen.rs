@@ -41,6 +41,8 @@ pub struct SeenRun {
     pub is_refused: bool,
     pub is_plan_only: bool,
     pub is_repair: bool,
+    /// The run that it takes back.
+    pub undoes: Option<RunId>,
     /// The features that have acted on it.
     pub switches: BTreeSet<Switch>,
 }
@@ -133,6 +135,7 @@ impl Oracle {
             is_refused: false,
             is_plan_only: facts.plan_only,
             is_repair: run.options.state_edit.is_some(),
+            undoes: run.options.undoes.as_ref().map(|undone| undone.run),
             switches: switches.into_iter().filter_map(|(switch, acts)| acts.then_some(switch)).collect(),
         });
     }
@@ -152,8 +155,9 @@ impl Oracle {
             && entry.from.is_some()
             && (entry.to.is_final() || entry.to.execution().is_some());
         let is_displaced = entry.why.as_ref().is_some_and(|why| why.ends_with(" goes first"));
-        run.is_refused |=
+        let is_refusal =
             stops && !(run.is_stopped || is_displaced || run.is_plan_only || run.is_destroy || run.is_repair);
+        run.is_refused |= is_refusal && run.undoes.is_none();
         run.is_stopped |= stops;
         if run.workspace.is_discovered() && entry.to.execution().is_none() {
             let (SeenRun { id, workspace, cause, pinned, .. }, why) =
@@ -161,7 +165,9 @@ impl Oracle {
             self.trace.push(format!("  {id} {workspace:?} {cause:?} {pinned:?}: {:?} {why}", entry.to));
         }
         run.switches.extend(conditions(outside, run, entry.at));
+        self.track_taints(outside, entry, is_refusal);
         if entry.from == Some(State::Applying(Work::Queued)) && entry.to.execution().is_some() {
+            self.check_taints(outside, entry.run)?;
             self.check_refusals(outside, self.seen(entry.run))?;
             super::settings::check(outside, self.seen(entry.run), entry.at)?;
             return self.check_launch(outside, self.seen(entry.run), entry.at);

@@ -40,6 +40,10 @@ impl World {
         self.expect(found.as_slice(), states)
     }
 
+    pub fn expect_up_to_date(&mut self, workspace: Workspace, is_up_to_date: bool) -> &mut Self {
+        self.expect(self.is_up_to_date(workspace), is_up_to_date)
+    }
+
     pub fn expect_plans(&mut self, count: usize) -> &mut Self {
         self.expect(self.oracle.runs.iter().filter(|run| !run.is_full()).count(), count)
     }

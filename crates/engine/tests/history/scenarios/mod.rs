@@ -4,6 +4,7 @@ mod comments;
 mod controls;
 mod currency;
 mod expect;
+mod flags;
 mod git;
 mod layouts;
 mod machines;

@@ -18,11 +18,13 @@ pub enum File {
     NeedsNet,
     /// Fails a soft-mandatory policy.
     Forbidden,
+    /// Declares nothing, and removes the resource that every other commit has.
+    NoMain,
 }
 
 impl File {
     pub const fn name(self) -> &'static str {
-        ["a", "b", "keyed", "broken", "needs_net", "forbidden"][self as usize]
+        ["a", "b", "keyed", "broken", "needs_net", "forbidden", "main"][self as usize]
     }
 }
 

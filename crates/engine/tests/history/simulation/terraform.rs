@@ -314,6 +314,11 @@ fn evaluate(plan: &mut Plan, workspace: Workspace, commit: Commit, step: &Step, 
             repository::File::NeedsNet => {
                 plan.lacks_output = !outside.ledger.outputs(Workspace::Net).contains_key("a");
             }
+            repository::File::NoMain => {
+                plan.after.remove(&address);
+                plan.outputs.remove("main");
+                continue;
+            }
             repository::File::B | repository::File::Forbidden => {}
         }
         plan.after.insert(address, *content);

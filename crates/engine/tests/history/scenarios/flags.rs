@@ -1,0 +1,145 @@
+//! Something unusual happens in a workspace, and later runs must not lose the warning.
+
+use lifecycle::Stage;
+use lifecycle::State::{self, Applied, Canceled, Discarded, NeedsConfirmation, NoChanges};
+
+use super::expect::{net, world};
+use crate::actions::Action::{self, *};
+use crate::actions::Change::*;
+use crate::actions::Operation::*;
+use crate::comments::Comment::Write;
+use crate::comments::Wording;
+use crate::controls::Control::{EndFreezes, StartFreeze};
+use crate::settings::Feature::{Commands, Policies, Supersede};
+use crate::settings::Kind;
+use crate::settings::Link::*;
+use crate::settings::Mode::*;
+use crate::settings::Workspace::*;
+use crate::simulation::controls::Person::Ada;
+use crate::simulation::forge::Author::Member;
+use crate::simulation::outside::Command;
+use crate::simulation::repository::File::*;
+
+const GOOD: Action = Git(Push(&[(Net, A), (App, A)]));
+const BAD: Action = Git(Push(&[(Net, B), (App, B)]));
+const PUSH_A: Action = Git(Push(&[(Net, A)]));
+const PUSH_B: Action = Git(Push(&[(Net, B)]));
+const DISCARDED: State = Discarded(Stage::Plan);
+
+#[test]
+fn push_does_not_finish_a_plan_that_destroyed_everything() {
+    net(Auto, &[Supersede])
+        .after(&[PUSH_A])
+        .after(&[Git(Clear(Net))])
+        .after(&[PUSH_B])
+        .expect_runs(Net, &[Applied, DISCARDED, NeedsConfirmation])
+        .after(&[User(Net, Confirm)])
+        .after(&[PUSH_B])
+        .expect_runs(Net, &[Applied, DISCARDED, Applied, Applied]);
+}
+
+#[test]
+fn new_plan_does_not_finish_one_that_destroyed_everything() {
+    net(Auto, &[])
+        .after(&[PUSH_A])
+        .after(&[Git(Clear(Net))])
+        .after(&[PUSH_B])
+        .after(&[User(Net, PlanAgain)])
+        .expect_runs(Net, &[Applied, DISCARDED, NeedsConfirmation]);
+}
+
+#[test]
+fn revert_settles_a_plan_that_destroyed_everything() {
+    net(Auto, &[Supersede])
+        .after(&[PUSH_A])
+        .after(&[Git(Clear(Net))])
+        .after(&[Git(Revert)])
+        .after(&[PUSH_B])
+        .expect_runs(Net, &[Applied, DISCARDED, NoChanges, Applied]);
+}
+
+#[test]
+fn undo_upstream_ends_the_consent_to_a_frozen_plan() {
+    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+        .after(&[GOOD])
+        .perform(&[Slow(App, Command::Plan), BAD, Ticks(4), Control(StartFreeze), Resume, Ticks(4)])
+        .perform(&[User(Net, Undo), Ticks(4), Control(EndFreezes), Ticks(4)])
+        .after(&[User(Net, Confirm)])
+        .expect_runs(Net, &[Applied, Applied, Applied])
+        .expect_runs(App, &[Applied, Canceled(Stage::Apply), NeedsConfirmation]);
+}
+
+#[test]
+fn revert_of_only_the_upstream_part_releases_nothing() {
+    world(&[(Net, Auto), (App, Manual)], DependsOn, &[])
+        .after(&[GOOD])
+        .after(&[User(App, Confirm)])
+        .after(&[BAD])
+        .perform(&[Control(StartFreeze), User(App, Confirm), User(Net, Undo), Ticks(4)])
+        .perform(&[Control(EndFreezes), Ticks(4)])
+        .after(&[User(Net, Confirm)])
+        .after(&[Git(Remove(Net, B))])
+        .expect_runs(Net, &[Applied, Applied, Applied, NoChanges])
+        .expect_runs(App, &[Applied, NeedsConfirmation]);
+}
+
+#[test]
+fn trigger_of_a_discarded_change_waits_even_after_an_empty_plan() {
+    world(&[(Net, Auto), (App, Auto)], Triggers, &[Policies])
+        .after(&[GOOD])
+        .perform(&[Slow(Net, Command::Apply), PUSH_A, Ticks(4), DiscardChange, Resume])
+        .converge()
+        .after(&[Schedule(Net, Kind::Normal)])
+        .expect_runs(Net, &[Applied, Applied, NoChanges])
+        .expect_runs(App, &[Applied, State::PolicyChecked]);
+}
+
+#[test]
+fn bare_comment_does_not_bring_back_what_was_undone() {
+    net(Manual, &[Commands])
+        .after(&[PUSH_A])
+        .after(&[User(Net, Confirm), PUSH_B])
+        .after(&[User(Net, Confirm)])
+        .after(&[UndoChange(0)])
+        .after(&[User(Net, Confirm)])
+        .after(&[Git(Open(Member, 0, &[(Net, A)]))])
+        .after(&[Git(Merge(0))])
+        .after(&[Comment(Write(Ada, Wording::Bare))])
+        .expect_runs(Net, &[Applied, Applied, Applied, NeedsConfirmation]);
+}
+
+#[test]
+fn confirmation_in_advance_passes_an_own_stop_but_no_undo() {
+    let pipeline = User(Net, Queue(Kind::ConfirmedInAdvance));
+    net(Manual, &[])
+        .after(&[PUSH_A])
+        .after(&[User(Net, Discard), pipeline])
+        .after(&[PUSH_B])
+        .after(&[User(Net, Confirm)])
+        .after(&[UndoChange(0)])
+        .after(&[User(Net, Confirm)])
+        .after(&[pipeline])
+        .expect_runs(Net, &[DISCARDED, Applied, Applied, Applied, NeedsConfirmation]);
+}
+
+#[test]
+fn discarded_undo_leaves_no_trace() {
+    net(Auto, &[])
+        .after(&[PUSH_A])
+        .after(&[PUSH_B])
+        .after(&[UndoChange(0)])
+        .after(&[User(Net, Discard)])
+        .expect_up_to_date(Net, true)
+        .after(&[PUSH_A])
+        .expect_runs(Net, &[Applied, Applied, DISCARDED, Applied]);
+}
+
+#[test]
+fn workspace_is_not_up_to_date_after_a_rollback_of_its_state() {
+    net(Auto, &[])
+        .after(&[PUSH_A])
+        .after(&[PUSH_B])
+        .expect_up_to_date(Net, true)
+        .after(&[User(Net, RollBack(1))])
+        .expect_up_to_date(Net, false);
+}
