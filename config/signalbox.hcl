@@ -345,7 +345,7 @@ workspace "network-prod" {
   #terraform_workspace = "prod" # the value of terraform.workspace
   #parallelism         = 10     # 1 to 256
   #lock_timeout        = "30s"  # how long plan and apply wait for the backend's lock
-  #confirm_first_plan  = true   # nothing is auto-applied until one plan was empty or confirmed
+  #confirm_first_plan  = true   # users' first plans wait too; with false, not even a push's does
   #terragrunt          = true   # the working directory is a Terragrunt unit
 
   # Levels: read, plan (queue runs), write (confirm, cancel, lock, push state), admin (force-cancel, force-unlock).

@@ -215,6 +215,8 @@ async fn handles_very_large_state_serials() {
             ..auto_apply()
         };
         let run = world.queue_as("operator", "net", run).await;
+        world.reaches(&run, "Needs Confirmation").await;
+        world.confirm(&run).await;
         let run = world.reaches(&run, "Applied").await;
         assert_eq!(run.error(), None, "{serial}");
         assert!(world.state("net").await.unwrap()["serial"].as_u64() > Some(serial));

@@ -13,8 +13,9 @@ fn following(setup: Setup, source: Option<&str>) -> World {
         .map(|name| format!("source \"directory\" {{ path = \"./sources/{name}\" }}"))
         .unwrap_or_default();
     let access = r#"access = { operators = "write", planners = "plan" }"#;
-    let net =
-        format!("workspace \"net\" {{\n{source}\nauto_apply = true\nrun_triggers = [\"base\"]\n{access}\n}}");
+    let net = format!(
+        "workspace \"net\" {{\n{source}\nauto_apply = true\nconfirm_first_plan = false\nrun_triggers = [\"base\"]\n{access}\n}}"
+    );
     setup.workspace("base", terraform::SIMPLE).block(&net).start()
 }
 

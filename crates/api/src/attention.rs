@@ -2,14 +2,39 @@
 
 use std::collections::HashSet;
 
-use lifecycle::id::WorkspaceId;
+use lifecycle::access::Action;
+use lifecycle::id::{OrganizationId, WorkspaceId};
+use lifecycle::status::Status;
+use store::Workspace;
 
 use crate::jsonapi::Result;
 use crate::reader::Reader;
 
 impl Reader {
+    /// The status of each workspace that the user may read, by name.
+    pub(crate) async fn statuses(&self, organization: OrganizationId) -> Result<Vec<(Workspace, Status)>> {
+        let mut all = Box::pin(self.api.watcher().statuses(&self.user.visible(organization))).await?;
+        all.retain(|(workspace, _)| {
+            workspace.organization == organization && self.user.access(workspace).allows(Action::Read)
+        });
+        Ok(all)
+    }
+
+    /// Those of the workspaces whose status needs attention, or whose run is held or needs a decision.
+    pub(crate) async fn in_need_of_attention(
+        &self,
+        statuses: &[(Workspace, Status)],
+    ) -> Result<HashSet<WorkspaceId>> {
+        let mut by_run = self.undecided_workspaces().await?;
+        by_run.extend(self.api.engine().held_workspaces().await?);
+        let found = statuses
+            .iter()
+            .filter(|(workspace, status)| status.needs_attention || by_run.contains(&workspace.id));
+        Ok(found.map(|(workspace, _)| workspace.id).collect())
+    }
+
     /// The workspaces whose current plan needs a decision. A confirmed plan does not, although its state is the same.
-    pub(crate) async fn undecided_workspaces(&self) -> Result<HashSet<WorkspaceId>> {
+    async fn undecided_workspaces(&self) -> Result<HashSet<WorkspaceId>> {
         let (store, engine) = (self.api.store(), self.api.engine());
         let (mut plans, _) = store.waiting().await?;
         plans.retain(|one| one.entry.state.waits_for_person());

@@ -62,7 +62,6 @@ mod state;
 mod tls;
 mod trackers;
 mod unread;
-mod unrepaired;
 mod unsupported;
 
 use axum::Router;

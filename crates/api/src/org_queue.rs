@@ -119,6 +119,7 @@ mod tests {
                 on_agent: false,
                 priority: Default::default(),
                 is_ordered: false,
+                is_repair: false,
                 lane: Default::default(),
             },
         }

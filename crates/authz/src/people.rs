@@ -26,6 +26,11 @@ impl Authorizer {
         self.grants().distrusted.get(principal).is_some_and(|at| *at >= time)
     }
 
+    /// Whether [`Self::was_distrusted_since`] holds for any principal.
+    pub fn was_anyone_distrusted_since(&self, time: Timestamp) -> bool {
+        self.grants().distrusted.values().any(|at| *at >= time)
+    }
+
     /// Whether a token of the config file is revoked.
     pub fn is_revoked(&self, credential: &Credential) -> bool {
         self.grants().revoked.contains(credential)

@@ -340,7 +340,9 @@ pub(crate) struct WorkspaceJson<'a> {
     name: &'a str,
     description: &'a str,
     auto_apply: bool,
-    /// Present only while auto-apply is paused.
+    /// Whether it is up to date, or why not.
+    status: Option<SnakeCase<'a, wire::WorkspaceStatus>>,
+    /// Present only while a flag pauses auto-apply.
     #[serde(skip_serializing_if = "Option::is_none")]
     auto_apply_pause: Option<&'a wire::AutoApplyPause>,
     /// Present only if the workspace watches a repository, and it is known what it has applied.
@@ -401,6 +403,7 @@ impl<'a> WorkspaceJson<'a> {
             name: &workspace.name,
             description: workspace.description.as_deref().unwrap_or_default(),
             auto_apply: workspace.auto_apply,
+            status: warnings.status(&workspace.id).map(SnakeCase),
             auto_apply_pause: warnings.pause(&workspace.id),
             branch: warnings.branch(&workspace.id),
             terraform_version: workspace.terraform_version_in_use(),

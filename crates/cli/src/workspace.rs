@@ -25,7 +25,7 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
                 WorkspaceFilter { search, tags: tag, with_labels: true, ..WorkspaceFilter::default() };
             let is_filtered = project.is_some() || filter != WorkspaceFilter::default();
             let (found, warnings) =
-                tokio::join!(find(&filter, project.as_deref(), context), Box::pin(Warnings::load(client)));
+                tokio::join!(find(&filter, project.as_deref(), context), Box::pin(Warnings::load(context)));
             let mut found = found?;
             found.sort_by(|one, other| {
                 let [one, other] = [one, other].map(|row| (row.name.as_str(), row.current_run.as_deref()));
@@ -35,7 +35,7 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
         }
         WorkspaceCommand::Show { workspace } => {
             let found = names::workspace(&workspace.workspace, context).await?;
-            show(&client.labeled_workspace(&found.id).await?, &Warnings::load(client).await?, context).await
+            show(&client.labeled_workspace(&found.id).await?, &Warnings::load(context).await?, context).await
         }
         WorkspaceCommand::Create { name, options } => {
             done(&workspaces::create(name, &options, context).await?, "created", context).await
@@ -76,7 +76,7 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
 async fn done(workspace: &Workspace, what: &str, context: &Context) -> Result<(), Failure> {
     if context.output.json {
         let workspace = context.client.labeled_workspace(&workspace.id).await?;
-        let warnings = Warnings::load(&context.client).await?;
+        let warnings = Warnings::load(context).await?;
         return context.output.document(&WorkspaceJson::new(&workspace, &warnings), false);
     }
     context.output.print(&format!("{}: {what}\n", terminal::line(&workspace.name)))
@@ -226,7 +226,16 @@ fn show_text(workspace: &Workspace, warnings: &Warnings, now: Timestamp, paint: 
     let run = workspace.current_run.as_deref();
     field("State", &run.map_or_else(|| "no runs yet".to_owned(), |run| paint.state(run)));
     field("Run", &run.map(|run| terminal::line(&run.id)).unwrap_or_default());
-    if let Some(branch) = warnings.branch(&workspace.id) {
+    if let Some(status) = warnings.status(&workspace.id) {
+        let is_flagged = status.summary == wire::StatusSummary::Flagged;
+        let remark = if is_flagged { "its plans wait for a person" } else { &status.remark };
+        field("Status", &terminal::line(&format!("{}: {remark}", status.summary.label())));
+        for flag in &status.flags {
+            let line = format!("{}, {}. {}", flag.message, time::ago(flag.at, now), flag.advice);
+            field("Flag", &paint.with(paint::ATTENTION, &terminal::line(&line)));
+        }
+    }
+    if let Some(branch) = warnings.branch(&workspace.id).filter(|branch| branch.behind.is_some()) {
         field("Branch", &terminal::line(&branch.describe()));
     }
     field("Lock", &lock(workspace, now));
@@ -239,7 +248,7 @@ fn show_text(workspace: &Workspace, warnings: &Warnings, now: Timestamp, paint: 
             &format!("{}, {checked}", paint.with(paint::drift(drift.status), drift.status.as_str())),
         );
     }
-    field("Auto-apply", &auto_apply(workspace, warnings, now));
+    field("Auto-apply", if workspace.auto_apply { "on" } else { "off" });
     match workspace.source() {
         Some(WorkspaceSource::Git { url, r#ref }) => {
             field("Source", &terminal::line(url));
@@ -264,22 +273,6 @@ fn show_text(workspace: &Workspace, warnings: &Warnings, now: Timestamp, paint: 
     field("Created", &time::exact_and_ago(workspace.created_at, now));
     field("Changed", &time::exact_and_ago(workspace.latest_change_at, now));
     text
-}
-
-fn auto_apply(workspace: &Workspace, warnings: &Warnings, now: Timestamp) -> String {
-    let Some(pause) = warnings.pause(&workspace.id) else {
-        return if workspace.auto_apply { "on" } else { "off" }.to_owned();
-    };
-    let run = pause.run.as_ref().map(|run| format!(" in {run}")).unwrap_or_default();
-    let since = time::exact_and_ago(pause.at, now);
-    let remedy = match workspace.current_run.as_deref().filter(|run| run.actions.is_confirmable) {
-        Some(waiting) if waiting.signalbox.newer_commit.is_some() => {
-            format!("plan the newer commit with `signalbox run replan {}`", waiting.id)
-        }
-        Some(waiting) => format!("review and confirm {}", waiting.id),
-        None => format!("confirm a plan of `signalbox run start {}`", workspace.name),
-    };
-    terminal::line(&format!("paused by {}{run} since {since}; to resume, {remedy}", pause.by))
 }
 
 fn lock(workspace: &Workspace, now: Timestamp) -> String {

@@ -1,28 +1,40 @@
 //! What is wrong with workspaces, apart from their runs.
 
-use client::{Client, ClientError, Workspace};
-use jiff::Timestamp;
-use wire::{AutoApplyPause, BranchStatus, Interruption, WorkspaceNotice};
+use std::collections::HashMap;
 
+use client::{ClientError, Workspace};
+use jiff::Timestamp;
+use wire::{AutoApplyPause, BranchStatus, Interruption, WorkspaceNotice, WorkspaceStatus};
+
+use super::context::Context;
 use super::{terminal, time};
 
-/// The notices, interruptions, pauses and branch statuses of all visible workspaces.
+/// The statuses of all visible workspaces, and the details behind them.
 pub(crate) struct Warnings {
     notices: Vec<WorkspaceNotice>,
     interruptions: Vec<Interruption>,
     pauses: Vec<AutoApplyPause>,
     branches: Vec<BranchStatus>,
+    statuses: HashMap<String, WorkspaceStatus>,
 }
 
 impl Warnings {
-    pub(crate) async fn load(client: &Client) -> Result<Self, ClientError> {
-        let (notices, interruptions, pauses, branches) = tokio::try_join!(
+    pub(crate) async fn load(Context { client, output }: &Context) -> Result<Self, ClientError> {
+        // Text has the flags instead.
+        let pauses = async { if output.json { client.auto_apply_pauses().await } else { Ok(Vec::new()) } };
+        let (notices, interruptions, pauses, branches, statuses) = tokio::try_join!(
             client.workspace_notices(),
             client.interruptions(),
-            client.auto_apply_pauses(),
-            client.branch_statuses(None)
+            pauses,
+            client.branch_statuses(None),
+            client.workspace_statuses()
         )?;
-        Ok(Self { notices, interruptions, pauses, branches })
+        let statuses = statuses.into_iter().map(|status| (status.workspace.clone(), status)).collect();
+        Ok(Self { notices, interruptions, pauses, branches, statuses })
+    }
+
+    pub(crate) fn status(&self, workspace: &str) -> Option<&WorkspaceStatus> {
+        self.statuses.get(workspace)
     }
 
     pub(crate) fn notice(&self, workspace: &str) -> Option<&WorkspaceNotice> {
@@ -43,14 +55,8 @@ impl Warnings {
 
     /// What follows a workspace's name in a list.
     pub(crate) fn label(&self, workspace: &str) -> String {
-        let notice = self.notice(workspace).map(WorkspaceNotice::label);
-        let interruption = self.interruption(workspace).map(Interruption::label);
-        let pause =
-            self.pause(workspace).map(|pause| format!("auto-apply paused by {}", terminal::line(&pause.by)));
-        let behind = self.branch(workspace).and_then(|branch| branch.behind.as_ref()).map(|_| "behind");
-        let labels =
-            Vec::from_iter(notice.into_iter().chain(interruption).chain(behind).chain(pause.as_deref()));
-        if labels.is_empty() { String::new() } else { format!(" ({})", labels.join(", ")) }
+        let labels = self.status(workspace).map(|status| status.labels.join(", ")).unwrap_or_default();
+        if labels.is_empty() { labels } else { format!(" ({})", terminal::line(&labels)) }
     }
 
     /// The warnings for a list. Workspaces that share an interruption share a warning.

@@ -39,14 +39,9 @@ impl Client {
         self.of_workspaces("auto-apply-pauses", None).await
     }
 
-    /// The pause of auto-apply in the workspace with this ID.
-    pub async fn auto_apply_pause(
-        &self,
-        workspace: &str,
-    ) -> Result<Option<wire::AutoApplyPause>, ClientError> {
-        let found: Vec<wire::AutoApplyPause> =
-            self.of_workspaces("auto-apply-pauses", Some(workspace)).await?;
-        Ok(found.into_iter().find(|pause| pause.workspace == workspace))
+    /// The status of each visible workspace.
+    pub async fn workspace_statuses(&self) -> Result<Vec<wire::WorkspaceStatus>, ClientError> {
+        self.of_workspaces("workspace-statuses", None).await
     }
 
     /// Whether the visible workspaces, or the one with this ID, have applied their branches. Those that watch no repository are

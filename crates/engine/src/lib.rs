@@ -90,6 +90,7 @@ pub use runs::ending::DECIDED_AT_ONCE;
 pub use runs::pinning::restrict_for_pull_request;
 pub use runs::queue::Submission;
 pub use runs::undo::Restoration;
+pub use runs::undo_change::{UndoAudit, UndoPart, UndoResult};
 pub use stage::set_settings;
 pub use start::{Ended, StartError};
 pub use state::push::{StatePush, StateUploadRequest};

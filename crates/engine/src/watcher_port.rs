@@ -124,6 +124,11 @@ impl WatcherPort {
         Box::pin(self.context.controls_after_merge(runs, roots))
     }
 
+    /// Whether a user's override of this requirement counts for the run.
+    pub fn has_waiver(&self, run: RunId, waiver: store::Waiver) -> Reply<'_, bool> {
+        Box::pin(self.context.has_waiver(run, waiver))
+    }
+
     /// Queues a run with these settings.
     pub fn queue_with<'a>(
         &'a self,

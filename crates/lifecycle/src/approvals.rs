@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::confirmation::Reason;
 use crate::requirement::Author;
 pub use crate::requirement::{Authors, Contributions, Requirement, Tally};
 
@@ -41,7 +42,7 @@ pub struct Confirmation {
     pub by: String,
     /// Whether it was given for an earlier, matching plan.
     pub is_carried: bool,
-    /// The [keys](crate::confirmation::Reason::key) of the plan's warnings. Earlier releases did not record them.
+    /// The [keys](Reason::key) of the plan's warnings. Earlier releases did not record them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seen: Option<BTreeSet<String>>,
     /// The rules that have matched the plan, and whether the confirmation counted as an approval under each.
@@ -51,9 +52,10 @@ pub struct Confirmation {
 
 impl Confirmation {
     /// Whether the plan had this warning when it was confirmed.
-    pub fn covers(&self, warning: &crate::confirmation::Reason) -> bool {
+    pub fn covers(&self, warning: &Reason) -> bool {
         match &self.seen {
             Some(seen) => seen.contains(&warning.key()),
+            None if matches!(warning, Reason::Flag(_) | Reason::UpstreamFlag(..)) => false,
             None => !self.is_carried && !warning.is_new_input(),
         }
     }

@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 use crate::branch::AppliedCode;
 use crate::fingerprints::describe_changes;
 pub use crate::fingerprints::{Fingerprints, Values};
-use crate::id::{RunId, StateVersionId};
-use crate::pause::Provenance;
-use crate::revision::{Ancestry, Verdicts};
+use crate::flag::{self, Flag};
+use crate::id::RunId;
+use crate::revision::{Ancestry, Provenance, Verdicts};
 use crate::rollout::Rollout;
 
 /// The identity of a state in any backend. Unreadable fields are `None`.
@@ -67,6 +67,12 @@ pub struct Basis {
     pub also_undoes: Vec<String>,
     /// The result of [`Baseline::hazard`] when the plan ended, for display.
     pub hazard: Option<Hazard>,
+    /// The workspace's flags when the plan ended. The plan shows them even after they have ended.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub flags: Vec<Flag>,
+    /// The same for upstream workspaces.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub upstream_flags: Vec<flag::Upstream>,
 }
 
 /// Policy sets by name or ID, each with the digest of its content if that is known.
@@ -78,14 +84,6 @@ pub struct PolicySets(pub BTreeMap<String, Option<String>>);
 #[serde(rename_all = "snake_case")]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum Hazard {
-    #[error("the apply of {0} was incomplete, so resources may exist that the state lacks")]
-    IncompleteApply(RunId),
-    #[error("{0} applied only part of a change of the workspace's source or state")]
-    PartialChange(RunId),
-    #[error("{0} rolled the state back or removed resources from it, so resources may exist that it lacks")]
-    StateReplaced(StateVersionId),
-    #[error("the repair {0} removed or moved resources in the state, so resources may exist that it lacks")]
-    StateEdited(RunId),
     #[error("the workspace's source, working directory or variable files have changed")]
     SourceChanged,
     #[error("the workspace's backend or Terraform workspace has changed")]
@@ -119,8 +117,6 @@ pub struct Baseline {
     pub has_accepted_plan: bool,
     /// The last known state.
     pub state: StateIdentity,
-    /// A hazard left by an apply or a state upload, cleared when a later plan is accepted.
-    pub open_hazard: Option<Hazard>,
     /// The runs that had started when the result of the last apply arrived. Their plans cannot reflect it.
     pub outdated_runs: Vec<RunId>,
     /// Which commit was accepted.
@@ -156,7 +152,7 @@ impl Baseline {
         let state = basis.filter(|basis| !basis.accepts_new_state).and_then(|basis| {
             has_changed(Hazard::LocationChanged, basis).or_else(|| self.state_hazard(&basis.state))
         });
-        [self.open_hazard, source, state].into_iter().flatten()
+        [source, state].into_iter().flatten()
     }
 
     /// The old and new values of the settings that cause a hazard.
@@ -202,7 +198,7 @@ impl Baseline {
 
     /// Records a plan of the whole configuration that was applied, or that had no changes.
     pub fn accept(&mut self, basis: Option<&Basis>) {
-        (self.open_hazard, self.has_accepted_plan) = (None, true);
+        self.has_accepted_plan = true;
         let Some(basis) = basis else { return };
         self.fingerprints = basis.fingerprints.or(&self.fingerprints);
         // Only an apply shows that the resources are gone.
@@ -230,26 +226,8 @@ impl Baseline {
         }
     }
 
-    /// Records a failed or targeted apply. If its plan had a hazard, the state may now mix the old and the new, so undoing the change
-    /// needs a confirmation too.
-    pub fn record_partial(&mut self, run: RunId, basis: Option<&Basis>) {
-        self.open_hazard =
-            self.open_hazard.or_else(|| self.hazard(basis).map(|_| Hazard::PartialChange(run)));
-    }
-
-    /// Records that a user's state may have forgotten resources.
-    pub fn record_replaced_state(&mut self, version: StateVersionId) {
-        self.open_hazard.get_or_insert(Hazard::StateReplaced(version));
-    }
-
     /// Records an executed apply. `started_runs` are the workspace's other runs that have left Pending.
-    pub fn record_apply(
-        &mut self,
-        run: RunId,
-        basis: Option<&Basis>,
-        effect: &ApplyEffect,
-        started_runs: Vec<RunId>,
-    ) {
+    pub fn record_apply(&mut self, basis: Option<&Basis>, effect: &ApplyEffect, started_runs: Vec<RunId>) {
         self.outdated_runs = started_runs;
         match &effect.state {
             Some(state) => self.state = state.clone(),
@@ -263,9 +241,6 @@ impl Baseline {
                 };
             }
             None => {}
-        }
-        if !effect.is_complete {
-            self.open_hazard = Some(Hazard::IncompleteApply(run));
         }
     }
 }
@@ -354,7 +329,7 @@ mod tests {
         assert_eq!(baseline.hazard(Some(&empty)), Some(Hazard::EmptyState));
         let destroyed =
             ApplyEffect { state: Some(empty.state.clone()), created_resources: false, is_complete: true };
-        baseline.record_apply(RunId::from_entropy([1; 16]), None, &destroyed, Vec::new());
+        baseline.record_apply(None, &destroyed, Vec::new());
         assert_eq!(baseline.hazard(Some(&empty)), None);
     }
 }

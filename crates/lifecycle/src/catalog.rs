@@ -132,8 +132,6 @@ catalog! {
     ReasonKind {
         Off: "auto-apply-off", User, "auto-apply is off",
             "Review the plan, then use `signalbox run confirm {run}`.";
-        Paused: "auto-apply-paused", User, "a user discarded or canceled a run, or applied older code",
-            "Review the plan, then use `signalbox run confirm {run}`, which resumes auto-apply. If it still has the unwanted change, push a fix or a revert.";
         SavedPlan: "saved-plan", User, "the plan is a saved plan",
             "Apply the plan file with Terraform, or use `signalbox run confirm {run}`.";
         NoPermission: "no-permission", User, "the user who queued the run may not apply",
@@ -144,14 +142,24 @@ catalog! {
             "Review the plan and its warnings, then use `signalbox run confirm {run}`.";
         Unapproved: "needs-approval", User, "an approval rule is not met",
             "Each approver uses `signalbox run confirm {run}`. If too few can approve, an owner must add people to the rule's teams, or a member of its `override_teams` uses `signalbox run override {run} needs-approval --reason TEXT`.";
+        Paused: "auto-apply-paused", User, "a user stopped or undid a change, or applied older code",
+            "If the plan still has the unwanted change, push a revert or a fix. Otherwise use `signalbox run confirm {run}`.";
+        Rejected: "rejected-commit", User, "a user stopped a change whose run here could not be discarded",
+            "Push a fix or a revert. To apply this code after all, use `signalbox run confirm {run}`.";
+        Undecided: "undecided-plan", User, "an earlier plan had a warning about its code, and no one decided on it",
+            "If the plan still has that change, and it is not wanted, push a revert. Otherwise use `signalbox run confirm {run}`.";
+        Hotfix: "hotfix", User, "the last apply had variables or code that the source lacks",
+            "Add the hotfix to the source. To revert it, use `signalbox run confirm {run}`.";
+        UpstreamFlag: "upstream-flagged", User, "a user stopped or undid a change in an upstream workspace",
+            "If the plan has or reads that change, use `signalbox run discard {run}`. Otherwise use `signalbox run confirm {run}`.";
         Restored: "restored", User, "a backup was restored, or the database was adopted",
             "Import what was applied after the backup, and start any later freeze again. If there was neither, use `signalbox run confirm {run}`.";
         IncompleteApply: "incomplete-apply", User, "the last apply was incomplete",
             "Import what that apply created. If the state has it all, use `signalbox run confirm {run}`.";
         PartialChange: "partial-change", User, "a change of source or state was only partly applied",
             "Check the plan against both the old and the new resources, then use `signalbox run confirm {run}`.";
-        StateReplaced: "state-replaced", User, "the state was rolled back, or lost addresses in an upload or a repair",
-            "Import the resources that still exist. If the plan duplicates none, use `signalbox run confirm {run}`.";
+        StateReplaced: "state-replaced", User, "a user pushed, rolled back or repaired the state",
+            "Make the code match the state. If the plan duplicates and destroys nothing, use `signalbox run confirm {run}`.";
         SourceChanged: "source-changed", User, "the source, working directory or variable files changed",
             "If the change is intended, use `signalbox run confirm {run}`. Otherwise restore the setting, and use `signalbox run replan {run}`.";
         LocationChanged: "location-changed", User, "the backend or Terraform workspace changed",
@@ -162,7 +170,7 @@ catalog! {
             "Discard the run and restore the state. If it was replaced on purpose, use `signalbox run confirm {run}`.";
         OlderState: "older-state", User, "the state is older than the last apply wrote",
             "Discard the run and restore the newest state. If it was restored on purpose, use `signalbox run confirm {run}`.";
-        FirstPlan: "first-plan", User, "no plan was empty or confirmed yet, and `confirm_first_plan` is set",
+        FirstPlan: "first-plan", User, "no plan of the workspace was empty or confirmed yet",
             "Check that the plan matches the existing infrastructure, then use `signalbox run confirm {run}`.";
         UpstreamDoubt: "upstream-not-applied", User, "an upstream workspace rejected this code, or failed on it",
             "Use `signalbox run discard {run}`, and run code that has succeeded upstream. To apply this code after all, use `signalbox run confirm {run}`.";
@@ -176,8 +184,6 @@ catalog! {
             "Review the plan, then use `signalbox run confirm {run}`.";
         Dependents: "dependents-have-resources", User, "workspaces that depend on this one still have resources",
             "Destroy them first, or all in one command. To go ahead, use `signalbox run confirm {run}`.";
-        Rejected: "rejected-commit", User, "the plan replaces a run whose change a user has discarded",
-            "Push a fix or a revert. To apply this code after all, use `signalbox run confirm {run}`.";
         Rollback: "rollback-commit", User, "the commit is a rollback to older code, or an undo has side effects",
             "If the rollback is intended, use `signalbox run confirm {run}`.";
         Unreviewed: "unreviewed-commit", User, "the pushed code was neither reviewed nor confirmed",

@@ -2,11 +2,10 @@
 
 use std::fmt;
 
-use crate::baseline::Hazard;
+use crate::baseline::{Basis, Hazard};
 use crate::catalog::ReasonKind;
 use crate::doubts::{Setback, Suspicion};
-use crate::id::RunId;
-use crate::pause::Pause;
+use crate::flag::Flag;
 use crate::requirement::Tally;
 use crate::revision::Objection;
 
@@ -15,7 +14,6 @@ use crate::revision::Objection;
 #[expect(missing_docs, reason = "the catalog describes the variants")]
 pub enum Reason {
     Off,
-    Paused(Box<Pause>),
     SavedPlan,
     NoPermission,
     /// The creator has since been suspended or had a token revoked, so someone else may have had their token.
@@ -24,7 +22,9 @@ pub enum Reason {
     /// With the principal, and the cause.
     Lapsed(String, String),
     Unapproved(Box<Tally>),
-    Restored,
+    Flag(Box<Flag>),
+    /// With the upstream workspace's name.
+    UpstreamFlag(String, Box<Flag>),
     /// With the old and new values of the settings that cause it.
     Hazard(Hazard, Vec<String>),
     FirstPlan,
@@ -43,8 +43,6 @@ pub enum Reason {
     NewerCommit(String),
     /// With their names.
     VariablesChanged(Vec<String>),
-    /// With the run that the discarded change has in this workspace.
-    DiscardedChange(RunId),
     /// With the other changes that an undo takes back.
     AlsoUndoes(Vec<String>),
     /// With the number of resources that an undo creates or replaces.
@@ -75,13 +73,17 @@ impl ReasonKind {
     pub const fn force(self) -> Force {
         match self {
             Self::Off
-            | Self::Paused
             | Self::SavedPlan
             | Self::NoPermission
             | Self::WasWithheld
             | Self::Lapsed
             | Self::Unapproved => Force::Unauthorized,
-            Self::Restored
+            Self::Paused
+            | Self::Rejected
+            | Self::Undecided
+            | Self::Hotfix
+            | Self::UpstreamFlag
+            | Self::Restored
             | Self::IncompleteApply
             | Self::PartialChange
             | Self::StateReplaced
@@ -99,7 +101,6 @@ impl ReasonKind {
             | Self::Destroys
             | Self::UnreviewedDestruction
             | Self::Dependents
-            | Self::Rejected
             | Self::Rollback
             | Self::Unreviewed
             | Self::Unverified
@@ -115,15 +116,12 @@ impl Reason {
     pub const fn kind(&self) -> ReasonKind {
         match self {
             Self::Off => ReasonKind::Off,
-            Self::Paused(_) => ReasonKind::Paused,
             Self::SavedPlan => ReasonKind::SavedPlan,
             Self::NoPermission | Self::CreatorDistrusted => ReasonKind::NoPermission,
             Self::WasWithheld => ReasonKind::WasWithheld,
             Self::Unapproved(_) => ReasonKind::Unapproved,
-            Self::Restored => ReasonKind::Restored,
-            Self::Hazard(Hazard::IncompleteApply(_), _) => ReasonKind::IncompleteApply,
-            Self::Hazard(Hazard::PartialChange(_), _) => ReasonKind::PartialChange,
-            Self::Hazard(Hazard::StateReplaced(_) | Hazard::StateEdited(_), _) => ReasonKind::StateReplaced,
+            Self::Flag(flag) => flag.kind.reason(),
+            Self::UpstreamFlag(..) => ReasonKind::UpstreamFlag,
             Self::Hazard(Hazard::SourceChanged, _) => ReasonKind::SourceChanged,
             Self::Hazard(Hazard::LocationChanged, _) => ReasonKind::LocationChanged,
             Self::Hazard(Hazard::EmptyState, _) => ReasonKind::EmptyState,
@@ -136,7 +134,6 @@ impl Reason {
             Self::UpstreamDoubt(..) => ReasonKind::UpstreamDoubt,
             Self::UnreviewedDestruction => ReasonKind::UnreviewedDestruction,
             Self::Dependents(_) => ReasonKind::Dependents,
-            Self::DiscardedChange(_) => ReasonKind::Rejected,
             Self::Commit(Objection::Rollback) | Self::AlsoUndoes(_) | Self::CreatesAgain(_) => {
                 ReasonKind::Rollback
             }
@@ -159,18 +156,55 @@ impl Reason {
     /// Identifies a warning in a stored confirmation. It is the same for every viewer.
     pub fn key(&self) -> String {
         let subject = match self {
-            Self::Hazard(
-                Hazard::IncompleteApply(run) | Hazard::PartialChange(run) | Hazard::StateEdited(run),
-                _,
-            )
-            | Self::UpstreamDoubt(_, Suspicion { run, .. })
-            | Self::DiscardedChange(run) => run.to_string(),
-            Self::Hazard(Hazard::StateReplaced(version), _) => version.to_string(),
+            Self::Flag(flag) => return flag.key(),
+            Self::UpstreamFlag(_, flag) => flag.key(),
+            Self::UpstreamDoubt(_, Suspicion { run, .. }) => run.to_string(),
             Self::NewerCommit(sha) => sha.clone(),
             Self::VariablesChanged(names) | Self::AlsoUndoes(names) => names.join(" "),
             _ => return self.kind().description().code.to_owned(),
         };
         format!("{} {subject}", self.kind().description().code)
+    }
+
+    /// Whether the warning concerns changes that a later plan would still make, but no longer warn of.
+    pub const fn is_about_changes(&self) -> bool {
+        match self {
+            Self::Destroys
+            | Self::NotReviewed
+            | Self::UnreviewedDestruction
+            | Self::UpstreamDoubt(..)
+            | Self::UpstreamFlag(..)
+            | Self::Commit(Objection::Rollback | Objection::Unreviewed) => true,
+            // These say nothing about the changes.
+            Self::Off
+            | Self::SavedPlan
+            | Self::NoPermission
+            | Self::CreatorDistrusted
+            | Self::WasWithheld
+            | Self::Lapsed(..)
+            | Self::Unapproved(_)
+            | Self::NewerCommit(_)
+            | Self::VariablesChanged(_)
+            | Self::Commit(Objection::Unverified | Objection::Superseded)
+            | Self::DiffersFromReview { .. } => false,
+            // A later plan has these again, for as long as they hold.
+            Self::Flag(_)
+            | Self::Hazard(..)
+            | Self::FirstPlan
+            | Self::NewExternalState
+            | Self::Dependents(_)
+            | Self::NotAccepted
+            | Self::RejectedUpload
+            | Self::AlsoUndoes(_)
+            | Self::CreatesAgain(_) => false,
+        }
+    }
+
+    /// Whether it is a flag that was raised after the plan with this basis had ended.
+    pub fn is_flag_since(&self, basis: &Basis) -> bool {
+        let (Self::Flag(flag) | Self::UpstreamFlag(_, flag)) = self else { return false };
+        let mut known = basis.flags.iter().chain(basis.upstream_flags.iter().map(|upstream| &upstream.flag));
+        !known.any(|old| old.key() == flag.key())
     }
 
     /// Whether the warning would be gone from a new run, because that has the current code and variables.
@@ -188,19 +222,17 @@ impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Off => "auto-apply is off",
-            Self::Paused(pause) => return pause.fmt(f),
             Self::SavedPlan => "a saved plan is never auto-applied",
             Self::NoPermission => "the user who queued the run lacks the permission to apply",
             Self::CreatorDistrusted => "the user who queued the run has since been suspended, or had a token revoked",
             Self::WasWithheld => "the plan could not be auto-applied when it finished",
             Self::Unapproved(tally) => return tally.fmt(f),
-            Self::Restored => {
-                "this is the first plan since a backup was restored or the database was adopted"
-            }
+            Self::Flag(flag) => return f.write_str(&flag.warning()),
+            Self::UpstreamFlag(workspace, flag) => return f.write_str(&flag.warning_downstream_of(workspace)),
             Self::Hazard(hazard, changes) if changes.is_empty() => return hazard.fmt(f),
             Self::Hazard(hazard, changes) => return write!(f, "{hazard} ({})", changes.join("; ")),
             Self::FirstPlan => {
-                "no plan of this workspace has been empty or confirmed yet (confirm_first_plan)"
+                "no plan of this workspace has been empty or confirmed yet"
             }
             Self::NewExternalState => {
                 "the workspace's first plan found an empty state, as a wrong state key would"
@@ -223,7 +255,6 @@ impl fmt::Display for Reason {
             Self::VariablesChanged(names) => {
                 return write!(f, "the plan has the old value of {}", text::escaped(&text::listed(names, "and")));
             }
-            Self::DiscardedChange(run) => return write!(f, "the plan may contain the code of {run}, whose change was discarded"),
             Self::AlsoUndoes(others) => return write!(f, "this also undoes {}", text::escaped(&text::listed(others, "and"))),
             Self::CreatesAgain(count) => {
                 let resources = text::count(usize::try_from(*count).unwrap_or(usize::MAX), "resource");

@@ -8,6 +8,7 @@ use crate::baseline::{Baseline, Basis};
 use crate::confirmation::Reason;
 use crate::consent::Decision;
 use crate::controls::{Controls, Freeze};
+use crate::flag::{Flag, Planned};
 use crate::id::{RunId, StateVersionId};
 
 /// The authorization for an apply.
@@ -28,6 +29,8 @@ pub struct Plan<'a> {
     pub state: Option<StateVersionId>,
     /// `None` for a plan of an earlier release.
     pub basis: Option<&'a Basis>,
+    /// What flags depend on.
+    pub planned: &'a Planned,
     /// The name of a workspace whose outputs have changed since the plan read them.
     pub changed_input: Option<&'a str>,
     /// The authorization.
@@ -45,8 +48,8 @@ pub struct Workspace<'a> {
     pub baseline: &'a Baseline,
     /// The lock reason, if the workspace is locked.
     pub lock: Option<&'a str>,
-    /// Whether no plan has been accepted since a restore.
-    pub is_restored: bool,
+    /// Its flags.
+    pub flags: &'a [Flag],
     /// The rules that match the plan, and the freezes.
     pub controls: &'a Controls,
 }
@@ -120,7 +123,7 @@ pub fn check(plan: Plan<'_>, workspace: Workspace<'_>) -> Result<Permit, Denied>
         return Err(Denied::Frozen(Box::new(freeze.clone())));
     }
     // The consent was judged before this transaction, so the stored conditions are checked again.
-    let mut warnings = stored_reasons(workspace.is_restored, workspace.baseline, plan.basis);
+    let mut warnings = stored_reasons(workspace.flags, workspace.baseline, plan.basis, plan.planned);
     let confirmations = &plan.approvals.confirmations;
     let uncovered = match plan.approval {
         // Releases up to format 4 recorded no confirmations.
@@ -134,9 +137,10 @@ pub fn check(plan: Plan<'_>, workspace: Workspace<'_>) -> Result<Permit, Denied>
 
 /// The reasons for confirmation that follow from the workspace's stored record alone.
 pub(crate) fn stored_reasons<'a>(
-    is_restored: bool,
+    flags: &'a [Flag],
     baseline: &'a Baseline,
     basis: Option<&'a Basis>,
+    planned: &'a Planned,
 ) -> impl Iterator<Item = Reason> + 'a {
     let mut hazards: Vec<_> = baseline.hazards(basis).collect();
     // The plan was made under this hazard, even if a later run has cleared it.
@@ -145,7 +149,10 @@ pub(crate) fn stored_reasons<'a>(
     let described = hazards.into_iter().map(move |hazard| {
         Reason::Hazard(hazard, basis.map(|basis| baseline.changes(hazard, basis)).unwrap_or_default())
     });
-    is_restored.then_some(Reason::Restored).into_iter().chain(described)
+    let made_under = basis.into_iter().flat_map(|basis| &basis.flags);
+    let ended = made_under.filter(|old| flags.iter().all(|flag| flag.key() != old.key()));
+    let holding = flags.iter().chain(ended).filter(|flag| flag.holds(planned));
+    holding.cloned().map(Box::new).map(Reason::Flag).chain(described)
 }
 
 #[cfg(test)]
@@ -160,13 +167,10 @@ mod tests {
             state: None,
             baseline: &Baseline::default(),
             lock: None,
-            is_restored: false,
+            flags: &[],
             controls: &Controls::default(),
         };
-        let incomplete = Baseline {
-            open_hazard: Some(crate::baseline::Hazard::IncompleteApply(run)),
-            ..Baseline::default()
-        };
+        let stopped = [Flag::new(crate::flag::Kind::Stopped, "bob", jiff::Timestamp::MIN)];
         let outdated = Baseline { outdated_runs: vec![run], ..Baseline::default() };
         let (off, approvals) = (Decision::OFF, &Approvals::default());
         let frozen = Controls { freezes: vec![Freeze::default()], ..Controls::default() };
@@ -174,8 +178,7 @@ mod tests {
         let unapproved = Controls { requirements: vec![rule], ..Controls::default() };
         for (workspace, expected) in [
             (clean, [true, true, false]),
-            (Workspace { is_restored: true, ..clean }, [true, false, false]),
-            (Workspace { baseline: &incomplete, ..clean }, [true, false, false]),
+            (Workspace { flags: &stopped, ..clean }, [true, false, false]),
             (Workspace { baseline: &outdated, ..clean }, [false; 3]),
             (Workspace { state: Some(run.sibling()), ..clean }, [false; 3]),
             (Workspace { lock: Some(""), ..clean }, [false; 3]),
@@ -191,7 +194,15 @@ mod tests {
         ] {
             let passes = |approval| {
                 check(
-                    Plan { run, state: None, basis: None, changed_input: None, approval, approvals },
+                    Plan {
+                        run,
+                        state: None,
+                        basis: None,
+                        planned: &Planned::default(),
+                        changed_input: None,
+                        approval,
+                        approvals,
+                    },
                     workspace,
                 )
                 .is_ok()

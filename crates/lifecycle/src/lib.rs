@@ -18,7 +18,7 @@
 //!   through the same code path.
 //! * [`readiness`] returns everything that a run waits for, as listed in the [`catalog`]. It builds on [`queue`], which
 //!   orders the runs of a workspace, and [`slots`], which limits concurrent executions.
-//! * [`gate`] decides whether an apply may start, given its plan and the workspace's [`baseline`].
+//! * [`gate`] decides whether an apply may start, given its plan and the workspace's [`baseline`] and [`flag`]s.
 //! * [`access`] defines permissions.
 //! * [`PlanOptions`] defines a run's `terraform plan` modes.
 //! * [`wire`] maps states to the status strings of the Terraform Enterprise API.
@@ -46,6 +46,7 @@ pub mod doubts;
 mod event;
 mod facts;
 mod fingerprints;
+pub mod flag;
 pub mod gate;
 pub mod history;
 pub mod hook;
@@ -59,7 +60,6 @@ pub mod next_step;
 pub mod obstacle;
 pub mod option_kinds;
 mod option_table;
-pub mod pause;
 mod plan_options;
 mod progress;
 pub mod queue;
@@ -72,6 +72,7 @@ pub mod slots;
 mod stage_error;
 mod state;
 pub mod state_edit;
+pub mod status;
 mod step;
 mod task_stage;
 pub mod turns;

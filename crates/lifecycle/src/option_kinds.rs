@@ -68,20 +68,20 @@ impl Kind for WorkspaceName {
     }
 }
 
-/// A boolean that is false by default.
-pub struct Flag;
+/// A boolean whose absence differs from both values.
+pub struct Choice;
 
-impl Kind for Flag {
+impl Kind for Choice {
     const NAME: &str = "bool";
-    type Value = bool;
+    type Value = Option<bool>;
     type Input = bool;
-    type Output = bool;
+    type Output = Option<bool>;
 
-    fn parse(input: bool) -> Result<bool, String> {
-        Ok(input)
+    fn parse(input: bool) -> Result<Self::Value, String> {
+        Ok(Some(input))
     }
 
-    fn render(value: bool) -> bool {
+    fn render(value: Self::Value) -> Self::Output {
         value
     }
 }

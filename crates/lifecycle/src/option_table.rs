@@ -24,7 +24,7 @@ macro_rules! workspace_options {
             /// `-lock-timeout` for plan and apply, such as `30s`.
             lock_timeout: Timeout { example: "\"30s\"", default: "the engine's" }
             /// Whether nothing is auto-applied until one plan was empty or confirmed.
-            confirm_first_plan: Flag { example: "true", default: "`false`, or [`true` with `discover`](../guides/discovery.md#what-a-commit-does)" }
+            confirm_first_plan: Choice { example: "true", default: "only pushes, triggers and schedules wait; [`true` with `discover`](../guides/discovery.md#what-a-commit-does)" }
         }
     };
 }

@@ -24,6 +24,8 @@ pub struct Entry {
     pub priority: Priority,
     /// Whether the run waits for upstream workspaces before it starts.
     pub is_ordered: bool,
+    /// Whether it repairs the state. It then comes before the other runs of its queue.
+    pub is_repair: bool,
     /// The runs that it shares a turn with.
     pub lane: Lane,
 }
@@ -146,6 +148,7 @@ mod tests {
             on_agent: false,
             priority: Default::default(),
             is_ordered: false,
+            is_repair: false,
             lane: Default::default(),
         }
     }

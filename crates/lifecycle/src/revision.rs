@@ -39,6 +39,21 @@ pub enum Ancestry {
     Unknown,
 }
 
+/// How a plan's code relates to its workspace's source. This is stored with the plan.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Provenance {
+    /// It was current when the run was queued.
+    #[default]
+    Current,
+    /// Newer code had replaced it.
+    Older,
+    /// It is an upload, although the workspace has a source.
+    Uploaded,
+    /// It was current once, and may still be.
+    Other,
+}
+
 /// Why a commit needs a confirmation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]

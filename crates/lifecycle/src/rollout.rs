@@ -246,10 +246,11 @@ impl Rollout {
     }
 
     /// Records that a run of the whole, current configuration was applied or had no changes. A destroy says nothing about the
-    /// code, so it resolves only failed destroys.
+    /// code, so it resolves only failed destroys. Only its own retry resolves an undo.
     pub fn record_success(&mut self, run: OrderedRun) {
-        let resolves =
-            |failure: &mut OrderedRun| failure.seq <= run.seq && (failure.is_destroy || !run.is_destroy);
+        let resolves = |failure: &mut OrderedRun| {
+            failure.seq <= run.seq && (failure.is_destroy || !run.is_destroy) && !failure.is_undo()
+        };
         // Resolving these must not release the runs that waited: they would continue a command or a teardown that this
         // workspace no longer reflects.
         let is_abandoned = |failure: &OrderedRun| match failure.initiator {
@@ -277,6 +278,11 @@ impl Rollout {
     /// Whether an `after_apply` hook has failed, and none has passed since.
     pub const fn has_failed_hook(&self) -> bool {
         self.failed_hook.is_some()
+    }
+
+    /// The last apply whose `after_apply` hook has failed, unless one has passed since.
+    pub fn run_of_failed_hook(&self) -> Option<RunId> {
+        self.failed_hook.map(|hook| hook.run)
     }
 
     /// Whether a push's run has ended, and its code is still not applied.

@@ -484,6 +484,7 @@ mod tests {
             on_agent: false,
             priority,
             is_ordered: false,
+            is_repair: false,
             lane: Default::default(),
         };
         let first = |entries: &[Entry]| demands(entries, &[run(1)])[0].urgency;
@@ -629,6 +630,7 @@ mod tests {
                 on_agent: false,
                 priority: Default::default(),
                 is_ordered: false,
+                is_repair: false,
                 lane: Default::default(),
             };
             let admitted = Vec::from_iter((state != State::Pending).then_some(entry.run));
@@ -644,6 +646,7 @@ mod tests {
             on_agent: false,
             priority: Default::default(),
             is_ordered: false,
+            is_repair: false,
             lane: Default::default(),
         };
         let demand = Demand {

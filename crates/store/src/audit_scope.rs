@@ -40,7 +40,17 @@ pub fn with_current_audit<F: Future>(work: F) -> impl Future<Output = F::Output>
     CURRENT.scope(Pending::current(), work)
 }
 
+/// Stores an entry for the part of a write that has just been made, with the records that it has created.
+pub(crate) async fn store_for_part(tx: &mut Tx, event: AuditEvent) -> Result<(), Error> {
+    Pending { event, is_stored: AtomicBool::new(false) }.store_described(tx).await
+}
+
 impl Pending {
+    async fn store_described(&self, tx: &mut Tx) -> Result<(), Error> {
+        let event = self.described(tx).await?;
+        self.finish(Some(event), tx).await
+    }
+
     pub(crate) fn current() -> Option<Arc<Self>> {
         CURRENT.try_with(Clone::clone).ok().flatten()
     }

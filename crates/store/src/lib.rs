@@ -47,6 +47,7 @@ mod disk_probe;
 mod does_not_compile;
 mod error;
 mod examine;
+mod flagging;
 mod outage;
 mod record;
 mod restore;
@@ -88,7 +89,7 @@ pub use record::{
     Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, BY_UPLOAD, BackendLocation, Cancel, Cause,
     ChangeOutline, ChangeSource, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult,
     ConfigurationStatus, ConfigurationVersion, DRIFT_CHECK, Declared, DeletedPlanExport, Delivery,
-    Destination, ExecutionMode, FAILED_HOOK, FileInventory, ForgeLinks, Inventory, InventorySources,
+    Destination, ExecutionMode, FAILED_HOOK, FileInventory, ForgeLinks, Intent, Inventory, InventorySources,
     JobRecord, JobUpdate, JournalEntry, Labels, Launch, Link, Links, Lock, Membership, NamePattern,
     NewConfigurationVersion, NewRun, NewStateVersion, NewWorkspace, NoteKind, Notification, OAuthClient,
     Object, ObjectData, ObjectFilter, Operation, Organization, Origin, Page, PageRequest, PinnedCommit,

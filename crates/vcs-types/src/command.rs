@@ -22,6 +22,7 @@ const ELSEWHERE: [&str; 16] = [
     "vcs",
     "workspace",
 ];
+const VERBS: [&str; 2] = ["plan", "apply"];
 /// Phones turn two hyphens into a dash.
 const SHOWN: [&str; 3] = ["--shown", "—shown", "–shown"];
 
@@ -53,41 +54,40 @@ pub enum Mistake {
     UnknownOption(String),
     /// `--shown` has no value, or is repeated.
     Token,
-    /// A further line is a command too, or the next one may continue it.
-    SeveralLines,
+    /// The comment has more than the command, which may restrict it.
+    MoreText,
     /// A later line is a command. Its author may only be telling someone what to type.
     NotFirst,
 }
 
 impl Command {
-    /// Reads the first line of a comment. `None` if it does not address Signalbox.
+    /// Reads a comment, which acts only if a command is all of its visible text. `None` if it does not address Signalbox.
     pub fn read(comment: &str) -> Option<Result<Self, Mistake>> {
         if comment.starts_with(OWN_COMMENT) {
             return None;
         }
         // A copied command can keep its fence.
-        let is_fence = |line: &&str| {
-            line.strip_prefix("```").is_some_and(|rest| rest.chars().all(char::is_alphanumeric))
+        let is_fence =
+            |line: &str| line.strip_prefix("```").is_some_and(|rest| rest.chars().all(char::is_alphanumeric));
+        let visible = without_markers(comment);
+        let lines = Vec::from_iter(
+            visible.split(['\n', '\r']).map(str::trim).filter(|line| !line.is_empty() && !is_fence(line)),
+        );
+        let (first, later) = lines.split_first()?;
+        let is_command = |line: &&str| {
+            line.trim_matches('`').starts_with(NAME)
+                && matches!(Self::of_line(line), Some(Ok(Self::Plan { .. } | Self::Apply { .. })))
         };
-        let mut lines =
-            comment.lines().map(str::trim).filter(|line| !is_fence(line)).skip_while(|line| line.is_empty());
-        let first = Self::of_line(lines.next()?);
-        let may_be_names =
-            |line: &str| line.chars().all(|char| char.is_ascii_alphanumeric() || "_-,`= ".contains(char));
-        let continues = lines.clone().next().is_some_and(|next| !next.is_empty() && may_be_names(next));
-        let has_later = lines
-            .filter(|line| line.trim_matches('`').starts_with(NAME))
-            .any(|line| matches!(Self::of_line(line), Some(Ok(Self::Plan { .. } | Self::Apply { .. }))));
-        match first {
-            Some(Ok(_)) if continues || has_later => Some(Err(Mistake::SeveralLines)),
-            None if has_later => Some(Err(Mistake::NotFirst)),
-            first => first,
+        match Self::of_line(first) {
+            Some(Ok(_)) if !later.is_empty() => Some(Err(Mistake::MoreText)),
+            None if starts_like_command(first) => Some(Err(Mistake::MoreText)),
+            None if later.iter().any(is_command) => Some(Err(Mistake::NotFirst)),
+            read => read,
         }
     }
 
     fn of_line(line: &str) -> Option<Result<Self, Mistake>> {
-        // Integrations append hidden markers, and a copied command can keep its bullet and its backticks.
-        let line = line.split("<!--").next()?.trim();
+        // A copied command can keep its bullet and its backticks.
         let line = line.strip_prefix("* ").or(line.strip_prefix("- ")).unwrap_or(line).trim_matches('`');
         let mut words =
             line.split(|char: char| char.is_whitespace() || char == ',').filter(|word| !word.is_empty());
@@ -100,12 +100,38 @@ impl Command {
             "help" | "--help" | "-h" => Ok(Self::Help),
             "plan" => names(words).map(|workspaces| Self::Plan { workspaces }),
             "apply" => apply(words),
-            other if ELSEWHERE.contains(&other) || text::nearest(other, ["plan", "apply"]).is_some() => {
+            other
+                if ELSEWHERE.contains(&other)
+                    || text::nearest(other, VERBS).is_some()
+                    || starts_like_command(line) =>
+            {
                 Err(Mistake::UnknownCommand(verb.to_owned()))
             }
             _ => return None,
         })
     }
+}
+
+/// Removes the HTML comments that integrations append. In code, or without an end, a reader sees them.
+fn without_markers(comment: &str) -> String {
+    let mut visible = String::new();
+    let mut rest = comment;
+    while let Some((before, marker)) = rest.split_once("<!--") {
+        visible += before;
+        let is_in_code = visible.matches('`').count() % 2 == 1;
+        match marker.split_once("-->").filter(|_| !is_in_code) {
+            Some((_, after)) => rest = after,
+            None => return visible + "<!--" + marker,
+        }
+    }
+    visible + rest
+}
+
+/// Whether a line begins with a command's words, in any formatting but a quote's.
+fn starts_like_command(line: &str) -> bool {
+    let letters = |text: &str| text.trim_start_matches(|char: char| !char.is_alphabetic()).to_lowercase();
+    let after_name = letters(line).strip_prefix(NAME).map(letters);
+    !line.starts_with('>') && after_name.is_some_and(|rest| VERBS.iter().any(|verb| rest.starts_with(verb)))
 }
 
 fn apply<'a>(mut words: impl Iterator<Item = &'a str>) -> Result<Command, Mistake> {
@@ -144,15 +170,14 @@ mod tests {
         for comment in [
             "signalbox apply",
             "Signalbox Apply.",
-            "\r\n  signalbox\u{a0}apply \r\n\r\nThanks!",
+            "\r\n  signalbox\u{a0}apply \r\n\r\n",
             "`signalbox apply`\n",
             "/signalbox apply",
             "* `signalbox apply`",
             "```sh\nsignalbox apply\n```",
-            "signalbox apply\nThanks!",
             "@signalbox apply",
             "signalbox apply <!-- sent by a tracker -->",
-            "signalbox apply\n\nOn Monday, Signalbox wrote:\n> signalbox apply --shown 1f db",
+            "signalbox apply\n\n<!-- sent by\na tracker -->",
         ] {
             assert_eq!(Command::read(comment), apply(None, &[]), "{comment:?}");
         }
@@ -162,6 +187,30 @@ mod tests {
             "signalbox apply —shown 1f a,b",
         ] {
             assert_eq!(Command::read(comment), apply(Some("1f"), &["a", "b"]), "{comment:?}");
+        }
+    }
+
+    #[test]
+    fn command_with_any_other_visible_text_is_refused() {
+        for comment in [
+            "signalbox apply\n\nExcept prod, please",
+            "signalbox apply\nThanks!",
+            "signalbox apply\ronly staging",
+            "```\nsignalbox apply\n```\nonly after QA",
+            "```\nsignalbox apply\n# only after QA\n```",
+            "- signalbox apply\n- then check the dashboards",
+            "1. signalbox apply\n2. check the dashboards",
+            "- [ ] signalbox apply",
+            "~~signalbox apply~~",
+            "signalbox: apply",
+            "signalbox apply <!-- hidden -->\n\nnot prod",
+            "signalbox plan\n\n> a quote",
+        ] {
+            assert_eq!(Command::read(comment), Some(Err(Mistake::MoreText)), "{comment:?}");
+        }
+        // A reader sees these markers. As names, they match no workspace.
+        for comment in ["```\nsignalbox apply <!-- not prod -->\n```", "signalbox apply <!-- not prod"] {
+            assert_ne!(Command::read(comment), apply(None, &[]), "{comment:?}");
         }
     }
 
@@ -183,14 +232,15 @@ mod tests {
     fn nothing_that_was_typed_is_dropped() {
         for (comment, mistake) in [
             ("signalbox aply", Mistake::UnknownCommand("aply".to_owned())),
+            ("signalbox apply-all", Mistake::UnknownCommand("apply-all".to_owned())),
             ("signalbox unlock", Mistake::UnknownCommand("unlock".to_owned())),
             ("signalbox apply -p db", Mistake::UnknownOption("-p".to_owned())),
             ("signalbox plan -- -target=a.b", Mistake::UnknownOption("--".to_owned())),
             ("signalbox plan --shown 1f", Mistake::UnknownOption("--shown".to_owned())),
             ("signalbox apply --shown", Mistake::Token),
             ("signalbox apply --shown 1f --shown 2e", Mistake::Token),
-            ("signalbox apply a\nsignalbox apply b", Mistake::SeveralLines),
-            ("signalbox apply\nstaging", Mistake::SeveralLines),
+            ("signalbox apply a\nsignalbox apply b", Mistake::MoreText),
+            ("signalbox apply\nstaging", Mistake::MoreText),
             ("LGTM\n\nsignalbox apply", Mistake::NotFirst),
             ("Signalbox aply", Mistake::UnknownCommand("aply".to_owned())),
         ] {

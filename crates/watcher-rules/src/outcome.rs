@@ -11,7 +11,7 @@ use vcs_types::StatusState::{Canceled, Failure, Pending, Success};
 
 use crate::failure::depends_on_inputs;
 use crate::records::{
-    Entry, Failure as Excusable, Followed, Forecast, Hold, Merge, Progress, Provisional, PullRequest,
+    Entry, Failure as Excusable, Flagged, Followed, Forecast, Hold, Merge, Progress, Provisional, PullRequest,
 };
 use crate::wait::Wait;
 
@@ -31,6 +31,7 @@ impl Followed {
             is_applied: false,
             is_unrefreshed: false,
             failure: None,
+            waiver: None,
             dataflow: None,
             wait: None,
         }
@@ -65,6 +66,7 @@ impl Followed {
     /// Records that a user has waived the plan's failure.
     pub fn waive(&mut self) {
         (self.outcome, self.failure) = (Outcome::new(Success, "Waived: the plan failed"), None);
+        self.waiver = Some(store::Waiver::Failure);
         // Its changes are unknown.
         self.has_changes = true;
     }
@@ -73,6 +75,7 @@ impl Followed {
     pub fn override_policies(&mut self) {
         (self.outcome, self.failure) =
             (Outcome::new(Success, "Planned: the failed policies were overridden"), None);
+        self.waiver = Some(store::Waiver::Policies);
     }
 }
 
@@ -111,13 +114,20 @@ impl PullRequest {
 
 impl Forecast {
     /// Statuses can be public, so this names no rule, freeze or user.
-    pub(crate) const fn words(self) -> Option<&'static str> {
-        match (self.needs_approval, self.is_frozen) {
+    pub(crate) fn words(self) -> Option<String> {
+        let controls = match (self.needs_approval, self.is_frozen) {
             (true, true) => Some("the apply will need approval, and applies are frozen"),
             (true, false) => Some("the apply will need approval"),
             (false, true) => Some("applies are frozen"),
             (false, false) => None,
-        }
+        };
+        let flag = self.flag.map(|flag| {
+            let reason = if let Flagged::Own(kind) = flag { kind.reason() } else { ReasonKind::UpstreamFlag };
+            format!("flagged: {}", reason.description().summary)
+        });
+        flag.into_iter()
+            .chain(controls.map(str::to_owned))
+            .reduce(|first, second| format!("{first}; {second}"))
     }
 }
 

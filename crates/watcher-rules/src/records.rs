@@ -33,6 +33,9 @@ pub struct Followed {
     /// Set for a failure that need not block a pull request.
     #[serde(default)]
     pub failure: Option<Failure>,
+    /// The override that has turned its failure into a success.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiver: Option<store::Waiver>,
     /// Set once a pull request's plan has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dataflow: Option<Box<Dataflow>>,
@@ -328,6 +331,19 @@ pub struct Forecast {
     pub needs_approval: bool,
     /// Whether a freeze covers its workspace.
     pub is_frozen: bool,
+    /// Set if a flag would hold it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub flag: Option<Flagged>,
+}
+
+/// The flag that holds the plans of a workspace.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Flagged {
+    /// Its own newest one.
+    Own(lifecycle::flag::Kind),
+    /// That of an upstream workspace.
+    Upstream,
 }
 
 impl Entry {
@@ -479,7 +495,9 @@ impl PullRequest {
         json.extend(self.starts.values().flat_map(|start| serde_json::to_vec(start).unwrap_or_default()));
         let notes = self.roots.errors.iter().chain(&self.roots.warnings);
         json.extend(notes.flat_map(|note| serde_json::to_vec(note).unwrap_or_default()));
-        json.extend(self.plans.values().filter_map(|entry| entry.forecast.words()).flat_map(str::bytes));
+        json.extend(
+            self.plans.values().filter_map(|entry| entry.forecast.words()).flat_map(String::into_bytes),
+        );
         json.extend(
             self.applies.values().filter_map(|entry| entry.overtaken_by.as_deref()).flat_map(str::bytes),
         );

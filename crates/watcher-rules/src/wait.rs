@@ -73,7 +73,7 @@ impl Wait {
                 let plan = run.plan.as_ref()?;
                 let review =
                     plan.reviewed.as_ref().filter(|review| review.matches() && review.others.is_empty());
-                let warnings = readiness.reasons_to_select();
+                let warnings = readiness.warnings();
                 Some(Self::Decision(Decision {
                     approvers: (situation == Situation::NeedsApproval).then(sentence),
                     warnings: warnings

@@ -47,6 +47,7 @@ mod records;
 mod requests;
 mod schedules;
 mod stamps;
+mod status;
 mod supervisor;
 mod sweep;
 mod trees;

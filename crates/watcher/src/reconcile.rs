@@ -202,6 +202,15 @@ impl PullRequests<'_> {
                 pushes.iter().filter(|push| range(push).is_some_and(|range| covering.contains(&range))),
             );
         }
+        for entry in record.plans.values_mut().filter(|_| record.closed.is_none()) {
+            // The run is read again if the override has lapsed with its person.
+            if let Progress::Started(plan) = &mut entry.progress
+                && let Some(waiver) = plan.waiver
+                && !self.context.has_waiver(plan.run, waiver).await?
+            {
+                *plan = Followed::queued(plan.run);
+            }
+        }
         let entries = record.plans.values_mut().chain(record.applies.values_mut());
         let active = entries.filter_map(|entry| match &mut entry.progress {
             Progress::Started(followed) if !followed.ended => Some(followed),
@@ -232,10 +241,10 @@ impl PullRequests<'_> {
                 continue;
             }
             if plan.failure == Some(Failure::SoftPolicy) {
-                if self.context.store().has_waiver(plan.run, Waiver::Policies).await? {
+                if self.context.has_waiver(plan.run, Waiver::Policies).await? {
                     plan.override_policies();
                 }
-            } else if self.context.store().has_waiver(plan.run, Waiver::Failure).await? {
+            } else if self.context.has_waiver(plan.run, Waiver::Failure).await? {
                 plan.waive();
             }
         }

@@ -3,7 +3,7 @@
 use client::{Client, LockedBy, Workspace};
 use lifecycle::access::{Action, needed_to_unlock};
 use serde::Deserialize;
-use wire::{AutoApplyPause, BranchStatus, Interruption, Project, WorkspaceNotice, WorkspaceSource};
+use wire::{BranchStatus, Interruption, Project, WorkspaceNotice, WorkspaceSource, WorkspaceStatus};
 
 use crate::form::{defined_in, require};
 use crate::frame::Layout;
@@ -46,8 +46,7 @@ pub(crate) struct WorkspaceHeader {
     pub(crate) notice: Option<WorkspaceNotice>,
     /// Set while pushes do not reach the workspace.
     pub(crate) interruption: Option<Interruption>,
-    /// Set while auto-apply is paused.
-    pub(crate) pause: Option<AutoApplyPause>,
+    pub(crate) status: WorkspaceStatus,
     /// Whether the workspace has applied its branch, if it watches one.
     pub(crate) branch: Option<BranchStatus>,
     /// The active tab.
@@ -62,10 +61,10 @@ impl WorkspaceHeader {
     ) -> Result<(Client, Layout, Self)> {
         let client = visitor.client.in_organization(&place.organization);
         let workspace = client.workspace(&place.workspace).await?;
-        let (notices, interruptions, pause, mut branches) = futures::try_join!(
+        let (notices, interruptions, status, mut branches) = futures::try_join!(
             client.workspace_notices(),
             client.interruptions(),
-            client.auto_apply_pause(&workspace.id),
+            client.workspace_status(&workspace.id),
             client.branch_statuses(Some(&workspace.id))
         )?;
         let branch = branches.pop();
@@ -75,7 +74,7 @@ impl WorkspaceHeader {
         Ok((
             client,
             frame,
-            Self { address: place.address(), workspace, notice, interruption, pause, branch, tab },
+            Self { address: place.address(), workspace, notice, interruption, status, branch, tab },
         ))
     }
 

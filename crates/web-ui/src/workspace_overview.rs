@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
 use client::{Client, ClientError, Run, RunFilter};
 use lifecycle::State;
-use wire::{Currency, Drift, DriftStatus, Governance, NextStep, WorkspaceStatus};
+use wire::{Drift, DriftStatus, Governance, NextStep, StatusSummary};
 
 use crate::frame::{Layout, page};
 use crate::problem::{Result, unless_hidden};
@@ -26,7 +26,6 @@ struct OverviewPage {
     head: WorkspaceHeader,
     /// The current run, if it is unfinished or has failed.
     current: Option<(Run, NextStep)>,
-    status: WorkspaceStatus,
     recent: Vec<Run>,
     applied: Option<Run>,
     /// `None` if there is no state, or the user may not read it.
@@ -46,11 +45,10 @@ async fn render(visitor: &CurrentUser, place: &WorkspacePath, start: StartForm) 
     let all = RunFilter { workspace_id: Some(id.clone()), ..RunFilter::default() };
     let applies =
         RunFilter { statuses: vec![lifecycle::wire::run_status(State::Applied).to_owned()], ..all.clone() };
-    let (recent, mut applied, governance, status, resources) = futures::try_join!(
+    let (recent, mut applied, governance, resources) = futures::try_join!(
         client.runs(&all, 1, RECENT_RUNS),
         client.runs(&applies, 1, 1),
         client.governance(id),
-        client.workspace_status(id),
         count_resources(&client, &head)
     )?;
     let outputs = unless_invalid(client.current_outputs(id).await, &mut None)?;
@@ -64,7 +62,6 @@ async fn render(visitor: &CurrentUser, place: &WorkspacePath, start: StartForm) 
         organization: place.organization.clone(),
         head,
         current,
-        status,
         recent: recent.items,
         applied: applied.items.pop(),
         resources,
@@ -86,11 +83,11 @@ async fn count_resources(client: &Client, head: &WorkspaceHeader) -> Result<Opti
 impl OverviewPage {
     /// The CSS class of the status.
     const fn tone(&self) -> &'static str {
-        match self.status.currency {
-            Currency::UpToDate => "good",
-            Currency::Behind | Currency::Paused => "waits",
-            Currency::PartlyApplied | Currency::HookFailed => "bad",
-            Currency::Destroyed | Currency::Unknown => "",
+        match self.head.status.summary {
+            StatusSummary::UpToDate => "good",
+            StatusSummary::Behind | StatusSummary::Flagged | StatusSummary::Drifted => "waits",
+            StatusSummary::PartlyApplied | StatusSummary::HookFailed | StatusSummary::Blocked => "bad",
+            StatusSummary::Destroyed | StatusSummary::Unknown => "",
         }
     }
 

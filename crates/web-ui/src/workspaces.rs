@@ -1,5 +1,7 @@
 //! The workspace list, which by default starts with those that need attention.
 
+use std::collections::HashMap;
+
 use askama::Template;
 use axum::extract::{Path, Query};
 use axum::response::Html;
@@ -103,11 +105,9 @@ struct WorkspacesPage {
     projects: Vec<Project>,
     can_create: bool,
     pages: PageLinks,
-    notices: Vec<wire::WorkspaceNotice>,
     interruptions: Vec<wire::Interruption>,
-    pauses: Vec<wire::AutoApplyPause>,
-    /// The workspaces that are behind their branches.
-    behind: Vec<wire::BranchStatus>,
+    /// By workspace ID.
+    statuses: HashMap<String, wire::WorkspaceStatus>,
     /// Whether there are no workspaces, regardless of filters.
     is_new: bool,
 }
@@ -174,12 +174,7 @@ impl ListQuery {
     }
 }
 
-fn choices(
-    organization: &str,
-    wanted: &ListQuery,
-    counts: &WorkspaceCounts,
-    attention: u64,
-) -> Vec<FilterTab> {
+fn choices(organization: &str, wanted: &ListQuery, counts: &WorkspaceCounts) -> Vec<FilterTab> {
     let all = FilterTab {
         label: "All",
         class: "plain",
@@ -192,8 +187,8 @@ fn choices(
         let in_group = counts.by_run_status.iter().filter(|(status, _)| of.iter().any(|one| one == *status));
         let by_status: u64 = in_group.map(|(_, n)| n).sum();
         match group {
-            Group::NeedsAttention => attention,
-            Group::InProgress => by_status.saturating_sub(attention),
+            Group::NeedsAttention => counts.needs_attention,
+            Group::InProgress => counts.in_progress,
             Group::Errored => by_status,
         }
     };
@@ -224,32 +219,20 @@ pub(crate) async fn list(
         with_labels: true,
     };
     let number = wanted.page.parse().unwrap_or(1).max(1);
-    let attention =
-        WorkspaceFilter { run_statuses: Group::NeedsAttention.filter(), ..WorkspaceFilter::default() };
-    let (found, attention, counts, notices, interruptions, pauses, branches, projects) = futures::try_join!(
+    let (found, counts, interruptions, statuses, projects) = futures::try_join!(
         client.workspaces(&filter, number, PAGE_SIZE),
-        client.workspaces(&attention, 1, 1),
         client.workspace_counts(),
-        client.workspace_notices(),
         client.interruptions(),
-        client.auto_apply_pauses(),
-        client.branch_statuses(None),
+        client.workspace_statuses(),
         client.projects()
     )?;
     let pages = PageLinks::of(&found, |page| wanted.address(&organization, &wanted.show, page));
     let Page { items: workspaces, .. } = found;
     page(&WorkspacesPage {
         frame: Layout::new(&visitor, &organization, "workspaces"),
-        choices: choices(
-            &organization,
-            &wanted,
-            &counts,
-            attention.pagination.and_then(|pages| pages.total_count).unwrap_or(0),
-        ),
-        notices,
+        choices: choices(&organization, &wanted, &counts),
         interruptions,
-        pauses,
-        behind: branches.into_iter().filter(|branch| branch.behind.is_some()).collect(),
+        statuses: statuses.into_iter().map(|status| (status.workspace.clone(), status)).collect(),
         is_new: counts.total == 0,
         can_create: projects.iter().any(can_create_in),
         projects,

@@ -47,6 +47,19 @@ pub struct ChangeSummary {
     pub pull_request: Option<PullRequest>,
     /// The number of current runs in each state.
     pub states: Vec<StateCount>,
+    /// Set if a user has undone it, in some or all of its workspaces.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undone: Option<UndoneBy>,
+}
+
+/// The undo of a change.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "kebab-case")]
+pub struct UndoneBy {
+    /// The user who queued it.
+    pub by: String,
+    /// The ID of its own change.
+    pub change: String,
 }
 
 impl ChangeSummary {

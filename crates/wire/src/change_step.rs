@@ -26,8 +26,11 @@ impl ChangeRun {
 
 impl ChangeReview {
     /// The runs that a retry repeats: those that failed, or if none has, those that were stopped. In a selection such as `failed`,
-    /// it repeats both.
+    /// it repeats both. An undone change is not repeated.
     pub fn runs_to_retry(&self) -> Vec<&ChangeRun> {
+        if self.summary.undone.is_some() {
+            return Vec::new();
+        }
         let is_stopped =
             |run: &ChangeRun| matches!(run.state.known(), Some(State::Discarded(_) | State::Canceled(_)));
         let resumes = !self.summary.is_change() || !self.runs.iter().any(ChangeRun::has_failed);
@@ -37,9 +40,16 @@ impl ChangeReview {
     /// The most urgent next step among the runs, for the whole change. `None` if all have ended without a failure.
     pub fn next_step(&self) -> Option<NextStep> {
         self.own_step()
+            .or_else(|| self.undone_step())
             .or_else(|| self.failure_step())
             .or_else(|| self.waiting_step())
             .or_else(|| self.working_step())
+    }
+
+    fn undone_step(&self) -> Option<NextStep> {
+        let crate::UndoneBy { by, change } = self.summary.undone.as_ref()?;
+        let sentence = format!("This change was undone by {by}, in {change}.");
+        Some(NextStep { turn: Turn::Done, sentence, ..NextStep::default() })
     }
 
     fn own_step(&self) -> Option<NextStep> {

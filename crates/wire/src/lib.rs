@@ -107,7 +107,7 @@ pub use audit::{
 pub use body::{Body, Comment, Data, Linked, LockReason, Misfit, Patch, Related, RelatedTo, read};
 pub use change::{
     ChangeCause, ChangeDecision, ChangeList, ChangeReview, ChangeRun, ChangeSummary, DecisionResult,
-    Dependency, PlanCounts, SelectedRun, StateCount,
+    Dependency, PlanCounts, SelectedRun, StateCount, UndoneBy,
 };
 pub use config::{
     ConfigAction, ConfigBlockChange, ConfigDiff, ConfigDiffRequest, ConfigPreview, ConfigSettingChange,
@@ -216,4 +216,4 @@ pub use workspace::{
     WorkspaceAttributes, WorkspaceCounts, WorkspaceExtension, WorkspaceMeasures, WorkspacePermissions,
     WorkspaceRelationships, WorkspaceSource,
 };
-pub use workspace_status::{Currency, WorkspaceStatus};
+pub use workspace_status::{StatusSummary, WorkspaceFlag, WorkspaceStatus};

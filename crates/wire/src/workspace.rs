@@ -238,13 +238,13 @@ pub struct WorkspaceExtension {
     pub drift: Option<crate::Drift>,
 }
 
-/// A pause of auto-apply. It ends when a plan of the current code is confirmed, or has no changes.
+/// The newest flag of a workspace that would otherwise auto-apply.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct AutoApplyPause {
     /// The workspace's ID.
     pub workspace: String,
-    /// The user who discarded or canceled a run, or applied older code.
+    /// The user who raised it.
     pub by: String,
     /// When they did.
     pub at: Timestamp,
@@ -260,7 +260,7 @@ pub struct AutoApplyPause {
 pub struct BranchStatus {
     /// The workspace's ID.
     pub workspace: String,
-    /// The last commit that changes the workspace, if that is not applied. Without one, the workspace is up to date.
+    /// The last commit that changes the workspace, if that is not applied.
     pub behind: Option<String>,
     /// The commit that is applied, unless an upload replaced it or it is unknown.
     pub applied: Option<String>,
@@ -270,7 +270,7 @@ impl BranchStatus {
     /// The status in words.
     pub fn describe(&self) -> String {
         match (&self.behind, &self.applied) {
-            (None, _) => "up to date".to_owned(),
+            (None, _) => "applied".to_owned(),
             (Some(behind), None) => format!("behind: commit {behind:.10} is not applied"),
             (Some(behind), Some(applied)) => {
                 format!(
@@ -313,6 +313,10 @@ pub struct WorkspaceCounts {
     pub by_run_status: BTreeMap<Text, u64>,
     /// How many of the pending runs are held by a failure in another workspace.
     pub held: u64,
+    /// How many workspaces have a flag, a failure or a run that needs a person.
+    pub needs_attention: u64,
+    /// How many others have an unfinished run.
+    pub in_progress: u64,
 }
 
 /// The relationships of a workspace.

@@ -1,53 +1,45 @@
-//! Whether a workspace's infrastructure has its code.
+//! A workspace's status.
 
+use jiff::Timestamp;
+pub use lifecycle::status::Summary as StatusSummary;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// How a workspace's infrastructure relates to its code.
+/// Whether a workspace is up to date, or why not.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
 pub struct WorkspaceStatus {
-    /// The finding.
-    pub currency: Currency,
+    /// The workspace's ID.
+    pub workspace: String,
+    /// The status in a word.
+    #[serde(rename = "currency")]
+    pub summary: StatusSummary,
     /// A few words that follow its label, such as `with its branch`.
     pub remark: String,
     /// The ID of the run that shows it.
     pub run: Option<String>,
+    /// Whether something stays wrong until a person acts.
+    pub needs_attention: bool,
+    /// What a list shows after the workspace's name, such as `undone by bob`.
+    pub labels: Vec<String>,
+    /// Its flags, newest first. While it has any, its plans wait for a person.
+    pub flags: Vec<WorkspaceFlag>,
 }
 
-/// The findings of a [`WorkspaceStatus`].
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Currency {
-    /// No commit and no plan has anything left to apply.
-    UpToDate,
-    /// A commit, or the last plan, is not applied.
-    Behind,
-    /// A user has paused auto-apply.
-    Paused,
-    /// An apply failed or was canceled midway, and no run of the whole configuration has succeeded since.
-    PartlyApplied,
-    /// An `after_apply` hook of the last apply failed.
-    HookFailed,
-    /// The last run destroyed all resources.
-    Destroyed,
-    /// The last plan failed, there is none, or the repository cannot be fetched.
-    #[default]
-    #[serde(other)]
-    Unknown,
-}
-
-impl Currency {
-    /// The finding in a word or two.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::UpToDate => "Up to date",
-            Self::Behind => "Behind",
-            Self::Paused => "Paused",
-            Self::PartlyApplied => "Partly applied",
-            Self::HookFailed => "Hook failed",
-            Self::Destroyed => "Destroyed",
-            Self::Unknown => "Unknown",
-        }
-    }
+/// Something unusual that has happened in a workspace, and that no plan has settled.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "kebab-case")]
+pub struct WorkspaceFlag {
+    /// The code of the wait reason that it gives a plan.
+    pub code: String,
+    /// What has happened.
+    pub message: String,
+    /// What to do about it.
+    pub advice: String,
+    /// Who did it.
+    pub by: String,
+    /// When.
+    pub at: Timestamp,
+    /// The ID of the run that it concerns.
+    pub run: Option<String>,
 }

@@ -73,7 +73,7 @@ async fn continues(format: u8, mut kept: Kept) {
         for name in ["repaired", "rolled-back"] {
             let run = world.queue_as("ada", name, auto_apply()).await;
             world.reaches(&run, "Needs Confirmation").await;
-            assert!(cli(world, &["run", "show", &run.id]).contains("resources may exist"), "{name}");
+            assert!(cli(world, &["run", "show", &run.id]).contains("owner r"), "{name}");
         }
         assert_eq!(kept.run("emptied").await.unwrap().state_name(), "Needs Confirmation");
     }
@@ -147,9 +147,20 @@ async fn assert_access_and_holds(format: u8, kept: &Kept) {
     assert!(!kept.accepts("sam").await, "the removed user has no access");
     assert!(kept.world.workspace("locked").await.locked);
     let list = cli(&kept.world, &["workspace", "list"]);
-    let paused = list.lines().filter(|line| line.contains("auto-apply paused by owner"));
-    let paused = Vec::from_iter(paused.filter_map(|line| line.split_whitespace().next()));
-    assert_eq!(paused, if format >= 7 { &["paused", "undone"][..] } else { &["paused"] }, "{list}");
+    let with = |label: &str| {
+        Vec::from_iter(
+            list.lines().filter(|line| line.contains(label)).filter_map(|line| line.split(' ').next()),
+        )
+    };
+    if format >= 7 {
+        assert_eq!(with("stopped by owner"), ["paused", "stopped"], "{list}");
+        assert_eq!(with("rolled back by owner"), ["undone"], "{list}");
+        assert_eq!(with("state repaired by owner"), ["repaired"], "{list}");
+        assert_eq!(with("state replaced by owner"), ["rolled-back"], "{list}");
+        assert_eq!(with("hotfix by owner"), ["hotfixed"], "{list}");
+    } else {
+        assert_eq!(with("stopped by owner"), ["paused"], "{list}");
+    }
     if format >= 7 {
         assert_eq!(output(&kept.world, "undone", "size").await, "small");
         assert_eq!(kept.world.resources("repaired").await, ["terraform_data.host"]);

@@ -32,8 +32,6 @@ pub(crate) fn workspace() -> Workspace {
         updated_at: at(-30),
         access: BTreeMap::new(),
         removed_at: None,
-        restored_at: None,
-        pause: None,
         conflict: None,
         orphaned: None,
     }

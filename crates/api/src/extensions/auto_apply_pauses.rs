@@ -1,57 +1,39 @@
-//! The workspaces in which a user has paused auto-apply.
+//! The workspaces in which a flag pauses auto-apply.
 
 use engine::PublicSettings;
-use lifecycle::access::Action;
-use lifecycle::id::{OrganizationId, WorkspaceId};
+use lifecycle::flag::Flag;
 use store::Workspace;
 use wire::AutoApplyPause;
 
 use super::one_workspace;
 use crate::jsonapi::Result;
 use crate::operation::{AuthorizedRequest, InOrganization, Plain};
-use crate::reader::Reader;
 
 pub(super) async fn list(
     on: InOrganization,
     request: AuthorizedRequest,
 ) -> Result<Plain<Vec<AutoApplyPause>>> {
-    let all = visible(&on.reader, on.id, one_workspace::of(&request)?).await?;
-    Ok(Plain(all.iter().filter_map(shown).collect()))
-}
-
-/// The paused workspaces that the caller may read: all, or `only` this one.
-pub(super) async fn visible(
-    reader: &Reader,
-    id: OrganizationId,
-    only: Option<WorkspaceId>,
-) -> Result<Vec<Workspace>> {
-    let store = reader.api.store();
-    let mut all = match only {
-        Some(only) => {
-            store.workspaces_with(&[only]).await?.into_values().filter(|one| one.pause.is_some()).collect()
-        }
-        None => store.paused_workspaces().await?,
-    };
-    all.retain(|workspace| {
-        workspace.organization == id && reader.user.access(workspace).allows(Action::Read)
-    });
-    let settings = reader.api.engine().public_settings(&Vec::from_iter(&all)).await?;
-    // A pause makes no difference where nothing would be auto-applied.
-    all.retain(|workspace| settings.get(&workspace.id).is_some_and(auto_applies));
-    Ok(all)
+    let only = one_workspace::of(&request)?;
+    let all = on.reader.statuses(on.id).await?;
+    let wanted = all.iter().filter(|(workspace, _)| only.is_none_or(|only| only == workspace.id));
+    let mut flagged =
+        Vec::from_iter(wanted.filter_map(|(workspace, status)| Some((workspace, status.flags().next()?))));
+    let settings =
+        on.reader.api.engine().public_settings(&Vec::from_iter(flagged.iter().map(|one| one.0))).await?;
+    flagged.retain(|(workspace, _)| settings.get(&workspace.id).is_some_and(auto_applies));
+    Ok(Plain(flagged.into_iter().map(shown).collect()))
 }
 
 const fn auto_applies(settings: &PublicSettings) -> bool {
     settings.auto_apply || settings.auto_apply_run_trigger || settings.auto_apply_reviewed
 }
 
-fn shown(workspace: &Workspace) -> Option<AutoApplyPause> {
-    let pause = workspace.pause.as_ref()?;
-    Some(AutoApplyPause {
+fn shown((workspace, flag): (&Workspace, &Flag)) -> AutoApplyPause {
+    AutoApplyPause {
         workspace: workspace.id.to_string(),
-        by: pause.by.clone(),
-        at: pause.at,
-        run: pause.run.map(|run| run.to_string()),
-        message: pause.to_string(),
-    })
+        by: flag.by.clone(),
+        at: flag.at,
+        run: flag.run.map(|run| run.to_string()),
+        message: flag.to_string(),
+    }
 }

@@ -112,8 +112,11 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/organizations/{organization}/workspace-notices", Visible)
             .summary("Lists workspaces that a config conflict blocks, or that were removed with resources.")
             .to(workspace_notices::list),
+        get("/api/signalbox/v1/organizations/{organization}/workspace-statuses", Visible)
+            .summary("Lists whether each workspace is up to date, or why not.")
+            .to(workspace_status::list),
         get("/api/signalbox/v1/organizations/{organization}/auto-apply-pauses", Visible)
-            .summary("Lists the workspaces in which a user has paused auto-apply.")
+            .summary("Lists the workspaces in which a flag pauses auto-apply.")
             .parameters(&one_workspace::PARAMETERS)
             .to(auto_apply_pauses::list),
         get("/api/signalbox/v1/organizations/{organization}/branch-statuses", Visible)
@@ -138,7 +141,7 @@ pub(crate) fn operations() -> Vec<Operation> {
             .parameters(&resource::PARAMETERS)
             .to(resource::show),
         get("/api/signalbox/v1/workspaces/{workspace}/status", Action::Read)
-            .summary("Says whether a workspace is up to date, behind, paused or partly applied.")
+            .summary("Says whether a workspace is up to date, or why not.")
             .to(workspace_status::show),
         get("/api/signalbox/v1/workspaces/{workspace}/governance", Action::Read)
             .summary("Reads a workspace's order, approval rules, freezes and policy sets.")

@@ -21,5 +21,11 @@ pub(super) async fn show(on: InOrganization, _: AuthorizedRequest) -> Result<Pla
         counts.held =
             reader.visible_of(held).await?.values().filter(|one| one.organization == id).count() as u64;
     }
+    let statuses = reader.statuses(id).await?;
+    let attention = reader.in_need_of_attention(&statuses).await?;
+    let in_progress =
+        statuses.iter().filter(|(workspace, status)| status.is_busy && !attention.contains(&workspace.id));
+    counts.in_progress = in_progress.count() as u64;
+    counts.needs_attention = attention.len() as u64;
     Ok(Plain(counts))
 }

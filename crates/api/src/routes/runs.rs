@@ -2,6 +2,7 @@
 
 use engine::{Refusal, RunAction};
 use jiff::Timestamp;
+use lifecycle::baseline::Basis;
 use lifecycle::confirmation::{Force, Reason};
 use wire::{
     Comment, CreateRun, Document, Included, Many, One, RunAttributes, RunEventAttributes, UnappliedCommits,
@@ -107,12 +108,14 @@ async fn act(on: OnRun, request: AuthorizedRequest<Comment>, action: RunAction) 
 /// Terraform shows only the plan's log, which lacks later warnings. With `backend "remote"`, it also sends the same request for
 /// `-auto-approve` as for a typed `yes`, so it cannot confirm any plan that must never be applied unattended.
 async fn confirm(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accepted> {
-    let (client, is_refused): (_, fn(&&Reason) -> bool) = match source(&request.headers) {
-        REMOTE_BACKEND => ("backend \"remote\"", |reason| reason.kind().force() == Force::Always),
-        CLOUD_BLOCK => ("Terraform", |reason| reason.is_new_input()),
+    let basis = on.run.basis().cloned().unwrap_or_default();
+    let (client, is_refused): (_, fn(&Reason, &Basis) -> bool) = match source(&request.headers) {
+        REMOTE_BACKEND => ("backend \"remote\"", |reason, _| reason.kind().force() == Force::Always),
+        CLOUD_BLOCK => ("Terraform", |reason, basis| reason.is_new_input() || reason.is_flag_since(basis)),
         _ => return act(on, request, RunAction::Apply).await,
     };
-    if let Some(reason) = on.reader.readiness(&on.run, &on.workspace).await?.warnings().find(is_refused) {
+    let readiness = on.reader.readiness(&on.run, &on.workspace).await?;
+    if let Some(reason) = readiness.warnings().find(|reason| is_refused(reason, &basis)) {
         return Err(Refusal::Conflict(format!(
             "{client} cannot confirm this plan, because {reason}; review it, then use `signalbox run confirm {}` or the web UI",
             on.run.id

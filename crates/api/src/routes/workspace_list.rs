@@ -18,7 +18,7 @@ pub(super) const PARAMETERS: [Parameter; 10] = [
     Parameter::new("filter[project][id]", "Project IDs, separated by commas."),
     Parameter::new(
         "filter[current-run][status]",
-        "Statuses of the current run, separated by commas. `held` adds pending runs that a failure in another workspace holds, and `!held` omits them. `attention` and `!attention` do the same for those runs, and for plans that need a decision.",
+        "Statuses of the current run, separated by commas. `held` adds pending runs that a failure in another workspace holds, and `!held` omits them. `attention` and `!attention` do the same for those runs, for plans that need a decision, and for workspaces whose status needs attention.",
     ),
     Parameter::new("filter[organization][name]", "The name of the organization, as in the path."),
     Parameter::new(
@@ -33,8 +33,8 @@ struct List {
     filter: WorkspaceFilter,
     order: WorkspaceOrder,
     descending: bool,
-    /// Whether plans that need a decision count as held.
-    with_undecided: bool,
+    /// Whether all workspaces that need attention count as held.
+    with_attention: bool,
 }
 
 impl List {
@@ -61,7 +61,7 @@ impl List {
             let word = statuses.as_ref()?.iter().find(|word| word.trim_start_matches('!') == wanted)?;
             Some(*word == wanted)
         };
-        let (matches_held, with_undecided) =
+        let (matches_held, with_attention) =
             (matches("attention").or(matches("held")), matches("attention").is_some());
         let states = statuses.map(|words| words.into_iter().flat_map(status::states_with_status).collect());
         let owned = |words: Vec<&str>| words.into_iter().map(str::to_owned).collect::<Vec<_>>();
@@ -78,7 +78,7 @@ impl List {
             projects: projects.map(|ids| ids.iter().filter_map(|id| id.parse().ok()).collect()),
             ..WorkspaceFilter::default()
         };
-        Ok(Self { filter, order, descending, with_undecided })
+        Ok(Self { filter, order, descending, with_attention })
     }
 }
 
@@ -96,12 +96,12 @@ pub(super) async fn list(
     InOrganization { reader, id, .. }: InOrganization,
     ask: AuthorizedRequest,
 ) -> Result<Page<WorkspaceAttributes>> {
-    let List { filter, order, descending, with_undecided } = List::parse(&ask.query)?;
-    let needs_held = filter.matches_held.is_some() || order == WorkspaceOrder::Attention;
-    let mut held = if needs_held { reader.api.engine().held_workspaces().await? } else { Vec::new() };
-    if with_undecided {
-        held.extend(reader.undecided_workspaces().await?);
-    }
+    let List { filter, order, descending, with_attention } = List::parse(&ask.query)?;
+    let held = match filter.matches_held {
+        Some(_) if !with_attention => reader.api.engine().held_workspaces().await?,
+        None if order != WorkspaceOrder::Attention => Vec::new(),
+        _ => Vec::from_iter(reader.in_need_of_attention(&reader.statuses(id).await?).await?),
+    };
     let filter = WorkspaceFilter { visible: reader.user.visible(id), held, ..filter };
     let mut found = reader.api.store().list_workspaces(&filter, order, descending, ask.page).await?;
     // Recheck access, because the configuration may have changed since it was synced to the store.

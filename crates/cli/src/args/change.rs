@@ -43,7 +43,7 @@ pub(crate) enum ChangeCommand {
     },
     /// Discard the waiting plans and pending runs of a change
     ///
-    /// This includes plans that are confirmed, frozen or queued. It pauses auto-apply in each workspace that has not applied the
+    /// This includes plans that are confirmed, frozen or queued. It flags each workspace that has not finished applying the
     /// change, also where a later push has replaced its run. The exit status is 1 if a run could not be stopped.
     Discard {
         #[command(flatten)]
@@ -70,7 +70,7 @@ pub(crate) enum ChangeCommand {
     /// Plan the code that each workspace had before a change
     ///
     /// Stops what the change has not applied yet, and queues the plans as a new change. Nothing is applied until you confirm that
-    /// change; downstream workspaces then go first. This restores code, not data or state. Auto-apply stays paused until a revert
+    /// change; downstream workspaces then go first. This restores code, not data or state. The workspaces stay flagged until a revert
     /// or a fix is applied.
     Undo {
         #[command(flatten)]

@@ -28,7 +28,7 @@ pub(crate) enum RunCommand {
     Retry(RetryArgs),
     /// Plan the code that the workspace had before a run
     ///
-    /// A workspace's name selects its last apply. The plan always waits for confirmation. This restores code, not data or state. Auto-apply stays paused until a revert or a
+    /// A workspace's name selects its last apply. The plan always waits for confirmation. This restores code, not data or state. The workspace stays flagged until a revert or a
     /// fix is applied. `change undo` does this in every workspace of a change.
     Undo {
         #[command(flatten)]
@@ -39,7 +39,7 @@ pub(crate) enum RunCommand {
     },
     /// Plan again: replace a run with one of the current code and settings
     ///
-    /// The new run has the same options and belongs to the same change. Unlike a discard, this does not pause auto-apply.
+    /// The new run has the same options and belongs to the same change. Unlike a discard, this is no "no" to its changes.
     Replan {
         #[command(flatten)]
         action: ActionArgs,

@@ -80,11 +80,9 @@ pub(super) fn runs_to_discard<'c>(
     check_patterns(change, only)?;
     let runs: Vec<_> =
         change.runs.iter().rev().filter(|run| run.is_stoppable() && matches(run, only)).collect();
-    if runs.iter().all(|run| !run.can_discard) {
-        let named =
-            runs.iter().map(|run| format!("; {} of {} is {}", run.id, run.workspace, run.state_label()));
+    if runs.is_empty() {
         return Err(Failure::refused(
-            format!("there is no run that you can discard{}", named.collect::<String>()),
+            "there is no run that you can discard",
             remedy_for_undiscarded(change, &runs),
         ));
     }

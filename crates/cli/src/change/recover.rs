@@ -28,6 +28,12 @@ pub(super) async fn retry(
     let change = client.change(id, false).await?;
     check_patterns(&change, only)?;
     let failed = Vec::from_iter(change.runs_to_retry().into_iter().filter(|run| matches(run, only)));
+    if let Some(undone) = &change.summary.undone {
+        return Err(Failure::refused(
+            format!("{} has undone this change, so it is not retried", line(&undone.by)),
+            "push a revert or a fix, or use `signalbox run start`",
+        ));
+    }
     if failed.is_empty() {
         return Err(Failure::refused(
             "there is no failed or stopped run to retry",

@@ -34,7 +34,9 @@ pub(super) async fn list(limit: u32, Context { client, output }: &Context) -> Re
 }
 
 fn tally(change: &ChangeSummary) -> String {
-    change.states.iter().map(|count| format!("{} {}", count.runs, count.name)).collect::<Vec<_>>().join(", ")
+    let counts = change.states.iter().map(|count| format!("{} {}", count.runs, count.name));
+    let undone = change.undone.as_ref().map(|undone| format!("undone by {}", undone.by));
+    Vec::from_iter(counts.chain(undone)).join(", ")
 }
 
 /// Fetches the change with its edits, and for JSON also with its groups.

@@ -153,27 +153,29 @@ async fn ask(question: Question, shown: &RunReport, context: &Context) -> Decisi
 pub(super) async fn discard(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
     act(args, RunAction::Discard, context).await?;
     let exit = print_result(args, "", context).await;
-    note_pause(args, context).await;
+    note_flag(args, context).await;
     exit
 }
 
 pub(super) async fn cancel(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
     act(args, RunAction::Cancel, context).await?;
     let exit = print_result(args, "cancel requested", context).await;
-    note_pause(args, context).await;
+    note_flag(args, context).await;
     exit
 }
 
-/// Says so if stopping the run has paused auto-apply. The run is stopped either way, so a failed request is no error.
-async fn note_pause(args: &ActionArgs, context: &Context) {
+/// Says so if stopping the run has flagged its workspace. The run is stopped either way, so a failed request is no error.
+async fn note_flag(args: &ActionArgs, context: &Context) {
     if context.output.json {
         return;
     }
-    let pauses = context.client.auto_apply_pauses().await.unwrap_or_default();
-    if pauses.iter().any(|pause| pause.run.as_ref() == Some(&args.run.run)) {
-        context
-            .output
-            .note("Auto-apply is paused in this workspace, until a plan is confirmed or has no changes.");
+    let Ok(run) = context.client.run(&args.run.run).await else { return };
+    let Some(workspace) = run.workspace_id() else { return };
+    let status = context.client.workspace_status(workspace).await.unwrap_or_default();
+    if status.flags.iter().any(|flag| flag.run.as_ref() == Some(&run.id)) {
+        context.output.note(
+            "The workspace is flagged: its plans wait for a person, until one is applied or has no changes.",
+        );
     }
 }
 

@@ -641,7 +641,6 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
             block.map("backend_config", backend_config);
             block.show("terragrunt", terragrunt.then_some(true));
         };
-        (Flag, $name:ident) => { block.show(stringify!($name), $name.then_some(true)) };
         (Timeout, $name:ident) => { block.duration(stringify!($name), *$name) };
         ($kind:ident, $name:ident) => { block.show(stringify!($name), $name) };
     }

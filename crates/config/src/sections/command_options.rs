@@ -46,9 +46,9 @@ impl Read for option_kinds::WorkspaceName {
     }
 }
 
-impl Read for option_kinds::Flag {
-    fn read(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> bool {
-        fields.optional(name, context).unwrap_or(false)
+impl Read for option_kinds::Choice {
+    fn read(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Self::Value {
+        fields.optional(name, context)
     }
 }
 

@@ -95,9 +95,9 @@ impl<'a> Workspaces<'a> {
             let (fields, origins) = with_defaults(fields, &span, &defaults, context);
             let mut read = workspace(&name, &span, &fields, origins, shared, &mut listed, context);
             if let Some(read) = read.as_mut().filter(|_| !matches!(role, Role::Explicit))
-                && fields.node("confirm_first_plan").is_none()
+                && read.command_options.confirm_first_plan.is_none()
             {
-                read.command_options.confirm_first_plan = confirms_first_plan(read);
+                read.command_options.confirm_first_plan = Some(confirms_first_plan(read));
             }
             match (read, role) {
                 (Some(template), Role::Template(selector)) => {

@@ -6,7 +6,7 @@ use lifecycle::id::RunId;
 use lifecycle::obstacle::Obstacle;
 use lifecycle::unapplied_plan::{Confirmed, Effect, UnappliedPlan, Unconfirmable};
 use lifecycle::{Event, State, step};
-use store::{Actor, NoteKind, RecordError, Run, RunUpdate, RunWrite, Waiver};
+use store::{Actor, Intent, NoteKind, RecordError, Run, RunUpdate, RunWrite, Waiver};
 
 use super::confirm::{comment_on_confirmation, refuse_outdated};
 use super::overrides::Obstructed;
@@ -159,7 +159,7 @@ impl Engine {
             let Some(event) = [Event::Discard, Event::Cancel].into_iter().find(is_legal) else { continue };
             let update = RunUpdate {
                 force_cancel_from: Some(self.force_cancel_from()),
-                is_displacement: true,
+                intent: Intent::Displacement,
                 ..RunUpdate::default()
             };
             writes.push(self.event_by(subject.caller, other, event, Some(why.clone()), update).await?);
@@ -207,7 +207,7 @@ impl Engine {
         Ok(RunWrite::of_record(run, changes, notes))
     }
 
-    async fn event_by(
+    pub(crate) async fn event_by(
         &self,
         caller: Principal<'_>,
         run: &Run,

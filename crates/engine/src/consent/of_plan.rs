@@ -1,13 +1,14 @@
 //! Starts the record of a new plan, with its authors and the confirmations that carry over.
 
+use lifecycle::access::DAEMON;
 use lifecycle::approvals::Approvals;
 use lifecycle::hook::{Hook, HookPoint};
 use lifecycle::id::ConfigurationVersionId;
 use review::{Fingerprint, Json};
 use serde::Deserialize;
 use store::{
-    Actor, ConfigurationVersion, Digest, JournalEntry, NoteKind, PageRequest, PlanSummary, Run, RunFilter,
-    Workspace,
+    Actor, Comment, ConfigurationVersion, Digest, JournalEntry, NoteKind, Object, PageRequest, PlanSummary,
+    Run, RunFilter, Workspace,
 };
 
 use super::authors::{self, Code};
@@ -18,25 +19,28 @@ use crate::run_data::stored_plan;
 /// How many earlier runs are searched for a matching plan.
 const MAX_SEARCHED: u32 = 20;
 
+/// Also returns the entry for the timeline, if confirmations carry over.
 pub(crate) async fn approvals_of(
     context: &Context,
     run: &Run,
     workspace: &Workspace,
     configuration: Option<ConfigurationVersionId>,
     plan: &PlanSummary,
-) -> Result<Approvals, store::Error> {
+) -> Result<(Approvals, Option<Object<Comment>>), store::Error> {
     let mut approvals = Approvals::default();
     let is_covered = rules_of(&context.config(), workspace).next().is_some();
     let Some(json) =
         plan.plan_json.filter(|_| !run.facts.plan_only && (is_covered || run.facts.cause.is_automatic()))
     else {
-        return Ok(approvals);
+        return Ok((approvals, None));
     };
     if is_covered && (plan.has_changes || run.facts.allow_empty_apply) {
         let follows = plan.basis.as_ref().and_then(|basis| basis.follows.as_deref());
         approvals.authors = Some(authors::of(context, run, Code { configuration, follows }).await);
     }
-    let Some(earlier) = interrupted(context, run).await? else { return Ok(approvals) };
+    let Some(earlier) = interrupted(context, run).await?.filter(|earlier| replaces(run, earlier)) else {
+        return Ok((approvals, None));
+    };
     let has_same_code = match (run.pinned_key(), earlier.pinned_key()) {
         (Some(own), Some(other)) => own == other,
         _ => {
@@ -44,8 +48,6 @@ pub(crate) async fn approvals_of(
             own.is_some() && own == digest(context, earlier.configuration_version).await?
         }
     };
-    let takes_its_place = earlier.state_changed_at >= run.created_at
-        || run.options.triggered_by.is_some_and(|by| by.run == earlier.id);
     let inputs = plan.basis.as_ref().and_then(|basis| basis.inputs.as_ref());
     let earlier_inputs = earlier.basis().and_then(|basis| basis.inputs.as_ref());
     let differs = if inputs.zip(earlier_inputs).is_some_and(|(own, other)| own != other) {
@@ -58,7 +60,7 @@ pub(crate) async fn approvals_of(
     } else {
         Differs::Code
     };
-    if (takes_its_place || is_covered && has_same_code) && has_plan(context, &earlier, json, differs).await? {
+    if has_plan(context, &earlier, json, differs).await? {
         approvals.carry_over(earlier.approvals());
         let withdrawn = withdrawn_after_end(context, &earlier).await?;
         let authorizer = context.authorizer();
@@ -66,7 +68,24 @@ pub(crate) async fn approvals_of(
             !withdrawn.contains(&one.by) && !authorizer.was_distrusted_since(&one.by, earlier.created_at)
         });
     }
-    Ok(approvals)
+    let names = Vec::from_iter(approvals.confirmations.iter().map(|one| one.by.clone()));
+    let note = (!names.is_empty()).then(|| {
+        let body = format!(
+            "This plan matches that of {}, which it replaces, so it has the confirmation of {}.",
+            earlier.id,
+            text::listed(&names, "and")
+        );
+        let comment = Comment { by: DAEMON.to_owned(), body, waiver: None, kind: None };
+        Object::new(workspace.organization, run.id, None, comment, context.now())
+    });
+    Ok((approvals, note))
+}
+
+/// Whether the run was queued to repeat the earlier one, or has superseded it as the run of a newer commit does.
+fn replaces(run: &Run, earlier: &Run) -> bool {
+    let are_automatic = run.facts.cause.is_automatic() && earlier.facts.cause.is_automatic();
+    run.options.triggered_by.is_some_and(|by| by.run == earlier.id)
+        || are_automatic && earlier.state_changed_at >= run.created_at
 }
 
 async fn digest(

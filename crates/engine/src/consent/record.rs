@@ -6,7 +6,7 @@ use lifecycle::consent::Decision;
 use lifecycle::controls::Controls;
 use lifecycle::{Event, Facts, Stage, State};
 use runner::RunDir;
-use store::{Launch, RecordError, Run, RunEvent, RunUpdate, RunWrite};
+use store::{Intent, Launch, RecordError, Run, RunEvent, RunUpdate, RunWrite};
 
 use crate::consent::auto_apply;
 use crate::context::Context;
@@ -65,9 +65,22 @@ impl Context {
             _ => (event, update),
         };
         let ends_run = matches!(event, Event::Discard | Event::Cancel | Event::ForceCancel { .. });
+        let is_replaced = ends_run && (by.user().is_none() || update.intent == Intent::Displacement);
+        let undecided = if is_replaced { self.undecided_warning(run).await? } else { None };
+        let update = RunUpdate { undecided, ..update };
         let auto_apply =
             if ends_run { Decision::OFF } else { self.auto_apply(run, run.plan.as_ref()).await? };
         self.checked_event(run, event, by, why, update, auto_apply).await
+    }
+
+    /// A warning about the run's changes that would be lost with its plan. A saved plan is in no later run's way.
+    async fn undecided_warning(&self, run: &Run) -> Result<Option<&'static str>, store::Error> {
+        if !run.state.has_waiting_plan() || run.entry().bypasses_queue {
+            return Ok(None);
+        }
+        let workspace = self.store.workspace(run.workspace).await?;
+        let readiness = self.readiness_of(run, &workspace).await?;
+        Ok(readiness.undecided(run.approvals()).map(|warning| warning.kind().description().summary))
     }
 
     /// Like [`Self::record`], with the auto-apply decision supplied by the caller.
@@ -146,10 +159,7 @@ impl Context {
         let store = self.store.clone();
         let data_dir = self.data_dir.clone();
         let unclean = self.pending_cleanup.clone();
-        let events = Vec::from_iter(writes.iter().map(|write| match write {
-            RunWrite::Event { happened, .. } => Some(happened.event),
-            RunWrite::Record { .. } => None,
-        }));
+        let events = Vec::from_iter(writes.iter().map(RunWrite::event));
         let recording = async_util::spawn(store::with_current_audit(async move {
             let runs = store.record_together(writes).await?;
             for run in &runs {

@@ -23,7 +23,7 @@ impl ReviewStatus {
         if !run.state.waits_for_person() {
             return Self::default();
         }
-        let warnings: Vec<_> = readiness.reasons_to_select().map(ToString::to_string).collect();
+        let warnings: Vec<_> = readiness.warnings().map(ToString::to_string).collect();
         let digest = store::Digest::of(format!("{} {} {warnings:?}", run.id, run.version).as_bytes());
         Self { token: hex::encode(&digest.as_bytes()[..8]), warnings }
     }

@@ -48,7 +48,7 @@ impl Engine {
         else {
             return Ok(None);
         };
-        if self.context.store.has_waiver(run.id, waiver).await? {
+        if self.context.has_waiver(run.id, waiver).await? {
             return Ok(Some(PullRequestOverride::Done));
         }
         let store = &self.context.store;

@@ -95,6 +95,10 @@ impl Engine {
     async fn change_access(&self, change: AccessChange) -> Result<Vec<Object<Token>>, Refusal> {
         let revoked = self.context.store.change_access(change, self.now()).await?;
         self.context.authz.reload().await?;
+        // An override that has lapsed changes a commit's status without an event.
+        for repository in self.context.repositories.latest().repositories.values() {
+            repository.live.report.notify_one();
+        }
         Ok(revoked)
     }
 }

@@ -10,8 +10,8 @@ use lifecycle::controls::{Controls, Freeze};
 use lifecycle::id::{OrganizationId, RunId};
 use review::Review;
 use store::{PlanSummary, Run, Workspace};
-use watcher_rules::Forecast;
 use watcher_rules::discovery::Proposals;
+use watcher_rules::{Flagged, Forecast};
 
 use crate::Engine;
 use crate::context::Context;
@@ -76,7 +76,7 @@ impl Context {
         Ok(controls)
     }
 
-    /// Whether a rule matches the plan of a pull request, and whether a freeze covers its workspace, also in the place that
+    /// Whether a rule matches the plan of a pull request, and whether a flag holds or a freeze covers its workspace, also in the place that
     /// `roots` moves it to.
     pub(crate) async fn controls_after_merge(
         &self,
@@ -84,12 +84,15 @@ impl Context {
         roots: &Proposals,
     ) -> Result<HashMap<RunId, Forecast>, store::Error> {
         let (config, mut found) = (self.config(), HashMap::new());
-        if config.approvals.is_empty() && self.current_freezes().is_empty() {
+        let has_controls = !(config.approvals.is_empty() && self.current_freezes().is_empty());
+        if runs.is_empty() || !has_controls && !self.store.has_flags().await? {
             return Ok(found);
         }
         let runs = self.store.runs_with(runs).await?;
-        let workspaces =
-            self.store.workspaces_with(&Vec::from_iter(runs.values().map(|run| run.workspace))).await?;
+        let ids = Vec::from_iter(runs.values().map(|run| run.workspace));
+        let workspaces = self.store.workspaces_with(&ids).await?;
+        let flags = self.store.flags(&ids).await?;
+        let upstream = self.upstream_flags(&ids).await?;
         for run in runs.values() {
             let Some((plan, workspace)) = run.plan.as_ref().zip(workspaces.get(&run.workspace)) else {
                 continue;
@@ -110,7 +113,10 @@ impl Context {
                     .current_freezes()
                     .iter()
                     .any(|freeze| new_name.iter().any(|name| freeze.covers(name)));
-            let mut forecast = Forecast { needs_approval: false, is_frozen };
+            let own = flags.get(&workspace.id).and_then(|flags| flags.last()).map(|flag| flag.kind);
+            let flag =
+                own.map(Flagged::Own).or(upstream.contains_key(&workspace.id).then_some(Flagged::Upstream));
+            let mut forecast = Forecast { needs_approval: false, is_frozen, flag };
             let of_place =
                 config.approvals.values().filter(|rule| new_name.iter().any(|name| rule.covers(name)));
             for rule in Vec::from_iter(rules_of(&config, workspace).chain(of_place)) {

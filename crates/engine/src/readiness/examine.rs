@@ -214,6 +214,7 @@ impl Context {
         snapshot.controls = self.controls(run, workspace, plan).await?;
         if let Some(plan) = plan.or(run.plan.as_ref().filter(|_| run.state.has_waiting_plan())) {
             snapshot.stamp = Box::pin(self.stamp_changes(run, workspace, plan, lookups)).await?;
+            snapshot.lapsed_override = Box::pin(self.lapsed_override(run, workspace)).await?;
             let repositories = self.repositories_of_run(run, workspace).await?;
             snapshot.is_repository_unreachable = repositories.iter().any(|live| live.fetches.is_failing());
         }
@@ -236,8 +237,6 @@ impl Context {
                 .map(|at| Removal { at, has_approver: self.config().users.keys().any(may_decide) }),
             low_space: self.capacity.disk.low_space(),
             is_recording_push: self.repositories.is_recording_wide_push(workspace.id),
-            is_restored: workspace.restored_at.is_some(),
-            pause: workspace.pause.clone(),
             ..WorkspaceSnapshot::default()
         }
     }
@@ -262,6 +261,9 @@ impl Context {
     async fn load_settings(&self, subjects: &[Subject<'_>], batch: &mut Batch) -> Result<(), store::Error> {
         let planned: Vec<_> =
             subjects.iter().filter(|one| one.plan.is_some()).map(|one| one.workspace).collect();
+        for (id, flags) in self.store.flags(&workspaces_of(subjects, |one| one.plan.is_some())).await? {
+            batch.workspaces.entry(id).or_default().flags = flags;
+        }
         for (id, settings) in self.settings.public(&planned).await? {
             batch.workspaces.entry(id).or_default().settings = Settings {
                 auto_apply: AutoApplySettings {
@@ -323,7 +325,7 @@ impl Context {
             let plan = subject.plan.or(run.plan.as_ref().filter(|_| run.state.has_waiting_plan()))?;
             let code = subject.plan.and_then(|_| run.code(batch.fetched_commit(subject)));
             let doubts = &batch.workspaces.get(&subject.workspace.id)?.baseline.rollout.doubts;
-            Some(Planned { run, plan, code, doubts })
+            Some(Planned { run, plan, code, doubts, needs_reasons: subject.plan.is_some() })
         });
         let (pending, planned): (Vec<_>, Vec<_>) = (pending.into_values().collect(), planned.collect());
         let mut relations = self.relations(&pending, &planned, viewer).await?;
@@ -334,7 +336,9 @@ impl Context {
         let unmatched =
             unmatched.map(|one| (one.entry.run, config.unmatched_dependencies(&one.workspace.name)));
         let mut unmatched: HashMap<_, _> = unmatched.filter(|(_, entries)| !entries.is_empty()).collect();
-        for released in self.store.waived(&Vec::from_iter(unmatched.keys().copied()), Waiver::Order).await? {
+        for released in
+            self.waived(&Vec::from_iter(unmatched.keys().copied()), Waiver::Order).await?.into_keys()
+        {
             unmatched.remove(&released);
         }
         for (run, entries) in unmatched {
@@ -364,14 +368,7 @@ impl Context {
         // Releases up to format 4 recorded only the name.
         let unrecorded = run.confirmed_by.clone().filter(|by| !approvals.is_confirmed_by(by));
         approvals.confirmations.extend(unrecorded.map(|by| Confirmation { by, ..Confirmation::default() }));
-        let authorizer = self.authorizer();
-        approvals.overridden_rules.retain(|rule, by| {
-            authorizer
-                .config
-                .approvals
-                .get(rule)
-                .is_none_or(|rule| authorizer.is_in_any(by, &rule.override_teams))
-        });
+        self.without_lapsed_overrides(&mut approvals, subject.workspace);
         RunSnapshot {
             facts: run.facts,
             origin: run.origin(),
@@ -379,7 +376,7 @@ impl Context {
             short_lived: run.options.repeats.as_ref().map_or(0, |repeats| repeats.short_lived),
             created_at: run.created_at,
             is_partial: run.is_partial(),
-            is_repair: run.options.state_edit.is_some(),
+            has_own_lock: subject.workspace.lock.is_some() && subject.workspace.lock_for(run).is_none(),
             is_of_deleted_root: run.options.deleted_in.is_some(),
             slots: Some(self.capacity.slots.borrow().usage_for(run.id)),
             stall: run.stall.as_deref().cloned(),
@@ -430,6 +427,7 @@ impl Context {
         let unrecorded = run.confirmed_by.clone().filter(|by| !plan.approvals.is_confirmed_by(by));
         PlanSnapshot {
             basis: plan.basis.as_deref().cloned(),
+            planned: run.planned(plan.basis.as_deref()),
             creates: plan.additions,
             destroys_any: plan.destructions > 0,
             destroys_all: plan.destroys_all,

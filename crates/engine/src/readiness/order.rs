@@ -25,6 +25,8 @@ pub(super) struct Planned<'a> {
     pub(super) code: Option<Code>,
     /// The unsuccessful revisions of its own workspace.
     pub(super) doubts: &'a Doubts,
+    /// False if only its ending matters.
+    pub(super) needs_reasons: bool,
 }
 
 /// The names of other workspaces, as one user may see them.
@@ -86,7 +88,14 @@ impl Context {
             }
         }
         let standings = self.store.baselines(&of_planned).await?;
-        let names = self.names_for(viewer, [of_pending, of_planned].concat()).await?;
+        let examined = planned.iter().filter(|one| one.needs_reasons).map(|one| (one.run, one.plan));
+        let flags = Box::pin(self.flags_above(&Vec::from_iter(examined))).await?;
+        let of_flags = Vec::from_iter(flags.values().flatten().map(|(upstream, _)| upstream.workspace));
+        let names = self.names_for(viewer, [of_pending, of_planned, of_flags].concat()).await?;
+        for (run, flags) in flags {
+            let named = flags.into_iter().map(|(one, name)| (names.of(one.workspace, &name), one.flag));
+            found.entry(run).or_default().flags = named.collect();
+        }
 
         for (run, ids) in pending.iter().zip(before) {
             let workspaces: Vec<_> = ids.iter().filter_map(|id| Some((*id, progress.get(id)?))).collect();
@@ -97,7 +106,7 @@ impl Context {
             found.entry(run.id).or_default().blockers =
                 blockers.map(|(id, blocker)| (names.of(id, &progress[&id].name), blocker)).collect();
         }
-        for (Planned { run, plan, code, doubts }, ids) in planned.iter().zip(around) {
+        for (Planned { run, plan, code, doubts, .. }, ids) in planned.iter().zip(around) {
             let relations = found.entry(run.id).or_default();
             let version = |id| Some(standings.get(&id)?.baseline.rollout.outputs_changed_at);
             relations.changed_input = inputs::first_changed(&plan.inputs, version)
@@ -114,12 +123,14 @@ impl Context {
             relations.dependents.sort();
             relations.dependents.dedup();
         }
-        let releasable =
-            found.iter().filter(|(_, one)| !one.blockers.is_empty() || !one.suspicions.is_empty());
-        for released in
-            self.store.waived(&Vec::from_iter(releasable.map(|(id, _)| *id)), Waiver::Order).await?
-        {
-            found.entry(released).and_modify(|one| (one.blockers, one.suspicions) = (Vec::new(), Vec::new()));
+        let is_affected =
+            |one: &Relations| !(one.blockers.is_empty() && one.suspicions.is_empty() && one.flags.is_empty());
+        let releasable = Vec::from_iter(found.iter().filter(|(_, one)| is_affected(one)).map(|(id, _)| *id));
+        for (released, at) in self.waived(&releasable, Waiver::Order).await? {
+            let relations = found.entry(released).or_default();
+            relations.blockers.clear();
+            relations.suspicions.clear();
+            relations.flags.retain(|(_, flag)| flag.at > at);
         }
         Ok(found)
     }

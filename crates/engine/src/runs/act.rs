@@ -10,11 +10,14 @@ use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::obstacle::Obstacle;
 use lifecycle::{Event, Priority, RunCause, step};
 use store::{Actor, Lock, LockError, RecordError, Run, RunUpdate, Workspace};
+use tokio::sync::MutexGuard;
 
 use crate::consent::confirm::{comment_on_confirmation, refuse_outdated};
 use crate::consent::request::Wanted;
+use crate::repositories::Registry;
 use crate::request::check_text;
-use crate::runs::pinning::queue_current;
+use crate::runs::create::Prepared;
+use crate::runs::pinning::prepare_current;
 use crate::runs::queue::Submission;
 use crate::{Engine, Refusal, RunRequest};
 
@@ -77,6 +80,22 @@ impl Engine {
         cause: RunCause,
         request: &RunRequest,
     ) -> Result<Run, Refusal> {
+        let registry = self.context.repositories.registry().await?;
+        let (prepared, _guard) =
+            Box::pin(self.prepare_for_user(caller, &registry, workspace, id, cause, request)).await?;
+        Box::pin(self.context.create(prepared)).await
+    }
+
+    /// Does all of [`Self::queue_for_user`] but store the run.
+    pub(super) async fn prepare_for_user<'r>(
+        &self,
+        caller: Principal<'_>,
+        registry: &'r Registry,
+        workspace: &Workspace,
+        id: RunId,
+        cause: RunCause,
+        request: &RunRequest,
+    ) -> Result<(Prepared, Option<MutexGuard<'r, ()>>), Refusal> {
         if request.options.state_edit.is_some() {
             self.workspace_for(caller, workspace.id, Action::WriteState).await?;
         }
@@ -92,9 +111,9 @@ impl Engine {
             if !is_retired {
                 self.workspace_for(caller, workspace.id, Action::Delete).await?;
             }
-            return Box::pin(self.context.queue_destroy(workspace, submission, request)).await;
+            return Ok((Box::pin(self.context.prepare_destroy(workspace, submission, request)).await?, None));
         }
-        queue_current(&self.context, workspace, submission, request).await
+        prepare_current(&self.context, registry, workspace, submission, request).await
     }
 
     /// Performs `action`, and returns the updated run. `comment` is recorded in the journal.

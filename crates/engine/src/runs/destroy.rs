@@ -3,6 +3,7 @@
 use store::{Run, Tracked as _, Workspace};
 use watcher_rules::{Followed, Pushed};
 
+use super::create::Prepared;
 use super::queue::Submission;
 use crate::context::Context;
 use crate::{Refusal, RunRequest};
@@ -12,12 +13,21 @@ impl Context {
     pub(crate) async fn queue_destroy(
         &self,
         workspace: &Workspace,
-        mut submission: Submission<'_>,
+        submission: Submission<'_>,
         request: &RunRequest,
     ) -> Result<Run, Refusal> {
+        self.create(self.prepare_destroy(workspace, submission, request).await?).await
+    }
+
+    pub(super) async fn prepare_destroy(
+        &self,
+        workspace: &Workspace,
+        mut submission: Submission<'_>,
+        request: &RunRequest,
+    ) -> Result<Prepared, Refusal> {
         let (settings, mut request) = self.settings.prepare_destroy(workspace, request).await?;
         self.join_deletion(workspace, &mut submission, &mut request).await?;
-        self.queue_with(workspace, settings, submission, &request).await
+        self.prepare(workspace, settings, submission, &request).await
     }
 
     /// Makes a destroy of a deleted root part of the commit that deleted it, in place of the one that did not succeed.

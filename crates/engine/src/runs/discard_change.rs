@@ -1,15 +1,18 @@
 //! Says no to a change in one of its workspaces, also if its run there has already ended.
 
 use authz::Principal;
+use lifecycle::State;
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
+use lifecycle::queue::is_applying;
+use store::{Intent, Run, RunWrite};
 
 use crate::request::check_text;
 use crate::{Engine, Refusal, RunAction};
 
 impl Engine {
-    /// Discards a run of a change. If that is not possible, as when a later push has replaced it, this pauses auto-apply
-    /// instead, and ends the confirmations of the plans that may contain its code.
+    /// Discards a run of a change. If that is not possible, as when a later push has replaced it, this flags its workspace
+    /// instead, which ends the confirmations of the plans that may contain its code.
     ///
     /// # Errors
     /// As [`Engine::act`], also if the run is still in progress.
@@ -25,17 +28,29 @@ impl Engine {
         };
         let (run, workspace) = self.run_for(caller, run, Action::Discard).await?;
         let store = &self.context.store;
-        if store.undecided_runs(&[&run]).await?.is_empty() {
+        let is_undecided = !store.undecided_runs(&[&run]).await?.is_empty();
+        if !is_undecided && !self.goes_on_downstream(&run).await? {
             return Err(refusal);
         }
-        store.pause_for_change(&run, caller.name(), self.now()).await?;
-        store
-            .create(self.note(caller, &run, &workspace, None, "Discarded the change", comment.as_deref()))
-            .await?;
-        if run.state.is_final() { Ok(()) } else { Err(refusal) }
+        let note = self.note(caller, &run, &workspace, None, "Discarded the change", comment.as_deref());
+        let flag =
+            RunWrite::Refusal { run: run.id, intent: Intent::Refusal, by: caller.name(), at: self.now() };
+        store.record_together(vec![flag]).await.map_err(Refusal::of_record)?;
+        store.create(note).await?;
+        if run.state.is_final() && is_undecided { Ok(()) } else { Err(refusal) }
     }
 
-    /// Like [`Self::discard_in_change`], but a stage in progress is canceled. An apply is, too, if `interrupts_apply` is set.
+    /// Whether the run is being applied, or has just been, so that its triggers may carry the change further.
+    async fn goes_on_downstream(&self, run: &Run) -> Result<bool, store::Error> {
+        if run.state != State::Applied {
+            return Ok(is_applying(run.state));
+        }
+        let registry = self.context.repositories.registry().await?;
+        let last_apply = self.context.store.baseline(run.workspace).await?.rollout.last_apply;
+        Ok(last_apply == Some(run.id) && !registry.triggers.descendants(run.workspace).is_empty())
+    }
+
+    /// Like [`Self::discard_in_change`], but a stage in progress is canceled.
     ///
     /// # Errors
     /// As [`Engine::act`].
@@ -43,13 +58,11 @@ impl Engine {
         &self,
         caller: Principal<'_>,
         run: RunId,
-        interrupts_apply: bool,
         comment: Option<String>,
     ) -> Result<(), Refusal> {
         loop {
             let (before, _) = self.run_for(caller, run, Action::Read).await?;
-            let is_applying = lifecycle::queue::is_applying(before.state);
-            if !before.state.is_final() && (before.cancel.is_some() || is_applying && !interrupts_apply) {
+            if !before.state.is_final() && before.cancel.is_some() {
                 return Ok(());
             }
             let stopped =

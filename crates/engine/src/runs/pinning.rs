@@ -10,13 +10,15 @@ use lifecycle::id::{ConfigurationVersionId, RunId};
 use lifecycle::revision::Arrival;
 use lifecycle::rollout::Rollout;
 use store::{Cause, PinnedCommit, PullRequestLink, Run, Settings, Source, Tracked as _, Workspace};
+use tokio::sync::MutexGuard;
 use vcs_types::{Movement, Position};
 use watcher_rules::discovery::Proposal;
 use watcher_rules::{Cursor, Provenance, PullRequest, Retried};
 
 use crate::context::Context;
-use crate::repositories::{Repository, Watch};
+use crate::repositories::{Registry, Repository, Watch};
 use crate::runs::causing_push;
+use crate::runs::create::Prepared;
 use crate::runs::queue::Submission;
 use crate::{Refusal, RunRequest};
 
@@ -41,8 +43,21 @@ pub(crate) async fn queue_current(
     submission: Submission<'_>,
     request: &RunRequest,
 ) -> Result<Run, Refusal> {
-    let settings = context.settings.for_new_run(workspace).await?;
     let registry = context.repositories.registry().await?;
+    let (prepared, _guard) =
+        Box::pin(prepare_current(context, &registry, workspace, submission, request)).await?;
+    Box::pin(context.create(prepared)).await
+}
+
+/// Does all of [`queue_current`] but store the run. While the guard lasts, no push gets a run ahead of it.
+pub(super) async fn prepare_current<'r>(
+    context: &Context,
+    registry: &'r Registry,
+    workspace: &Workspace,
+    submission: Submission<'_>,
+    request: &RunRequest,
+) -> Result<(Prepared, Option<MutexGuard<'r, ()>>), Refusal> {
+    let settings = context.settings.for_new_run(workspace).await?;
     let watched =
         registry.watch_of(workspace.id).filter(|_| matches!(settings.source, Some(Source::Git { .. })));
     let mut draft = Box::new(Draft {
@@ -53,11 +68,11 @@ pub(crate) async fn queue_current(
         asked: submission,
         request: request.clone(),
     });
-    let _guard;
+    let mut guard = None;
     let origin = draft.earlier_commit().await?;
     if request.configuration_version.is_some() || origin.is_some() {
         if let Some((repository, _)) = watched {
-            _guard = repository.live.cursors.lock().await;
+            guard = Some(repository.live.cursors.lock().await);
         }
         if let Some((commit, original)) = origin {
             draft.inherit(commit, original).await?;
@@ -66,7 +81,7 @@ pub(crate) async fn queue_current(
         let command = request.options.change.filter(|_| draft.asked.by != Principal::DAEMON);
         let fetched = repository.live.fetch_for(command, FETCH_TIME_LIMIT).await;
         if fetched.is_ok() || watch.tags.is_some() {
-            _guard = repository.live.cursors.lock().await;
+            guard = Some(repository.live.cursors.lock().await);
             draft.pin(repository, watch, fetched.err()).await?;
         }
     }
@@ -83,7 +98,7 @@ pub(crate) async fn queue_current(
     let report = Box::pin(causing_push::report(context, workspace, draft.asked.id, &draft.request.options));
     draft.asked.progress.extend(report.await?);
     draft.report_as_repeat().await?;
-    context.queue_with(workspace, draft.settings, draft.asked, &draft.request).await
+    Ok((context.prepare(workspace, draft.settings, draft.asked, &draft.request).await?, guard))
 }
 
 /// Omits the hooks that are not for pull requests, and replaces the workspace's environment if pull requests have their own.
@@ -197,7 +212,10 @@ impl Draft<'_> {
         let RunRequest { options, destroy, plan_only, save_plan, terraform_version, .. } = &mut self.request;
         let Run { facts, options: old, .. } = original;
         let is_same = (*destroy, *plan_only, *save_plan) == (facts.destroy, facts.plan_only, facts.save_plan)
-            && (&options.plan, &options.exclude_addrs) == (&old.plan, &old.exclude_addrs)
+            && options.plan
+                == PlanOptions { replace_addrs: options.plan.replace_addrs.clone(), ..old.plan.clone() }
+            && options.plan.replace_addrs.iter().all(|address| old.plan.replace_addrs.contains(address))
+            && options.exclude_addrs == old.exclude_addrs
             && (options.variables.is_empty() && old.variable_names.is_empty() && terraform_version.is_none()
                 || original.created_by == self.asked.by.name());
         if is_same {

@@ -6,17 +6,16 @@ use lifecycle::access::Action;
 use lifecycle::consent::{AutoApplySettings, Requester};
 use lifecycle::id::{ConfigurationVersionId, RunId};
 use lifecycle::{Consent, Facts, Priority, RunCause, TaskStage, TaskStages, WorkspacePermissionSet};
-use runner::RunDir;
 use store::{
     Digest, ExecutionMode, NewRun, Origin, Run, RunOptions, Settings, Source, StateStorage, TrackedWrite,
     Workspace,
 };
 use versions::Engine;
 
+use super::create::Prepared;
 use crate::context::Context;
 use crate::request::EXCLUDE;
 use crate::run_data::run_variables;
-use crate::run_data::snapshot;
 use crate::{Refusal, RunRequest, run_tasks};
 
 /// A new run's ID, cause, creator, permissions and priority.
@@ -69,10 +68,21 @@ impl Context {
     pub(crate) fn queue_with<'a>(
         &'a self,
         workspace: &'a Workspace,
-        mut settings: Settings,
+        settings: Settings,
         asked: Submission<'a>,
         request: &'a RunRequest,
     ) -> BoxFuture<'a, Result<Run, Refusal>> {
+        Box::pin(async move { self.create(self.prepare(workspace, settings, asked, request).await?).await })
+    }
+
+    /// Does all of [`Self::queue_with`] but store the run.
+    pub(super) fn prepare<'a>(
+        &'a self,
+        workspace: &'a Workspace,
+        mut settings: Settings,
+        asked: Submission<'a>,
+        request: &'a RunRequest,
+    ) -> BoxFuture<'a, Result<Prepared, Refusal>> {
         Box::pin(async move {
             self.can_run(workspace, &settings, request)?;
             request.validate()?;
@@ -118,23 +128,13 @@ impl Context {
                 created_at: self.now(),
                 configuration_version,
             };
-            let run = self.create_run(new, settings, asked.progress).await.map_err(|error| match error {
-                store::Error::WorkspaceRemoved(_) => {
-                    Refusal::not_found(format_args!("workspace {}", workspace.name))
-                }
-                store::Error::Refused(reason) => Refusal::Conflict(reason),
-                other => Refusal::Failed(other),
-            })?;
-            if let Err(error) = run_tasks::create_stages(self, &run, workspace).await {
-                tracing::warn!(%error, "can't record the run's tasks yet; they are recorded when the first one is due");
-            }
-            if let Some(settings) = last_settings
-                && let Err(error) = self.settings.remember(workspace, &settings).await
-            {
-                tracing::warn!(%error, "can't store the workspace's settings; its next run tries again");
-            }
-            tracing::info!(run = %run.id, workspace = %workspace.name, by = asked.by.name(), "queued");
-            Ok(run)
+            Ok(Prepared {
+                new,
+                settings,
+                last_settings,
+                progress: asked.progress,
+                workspace: workspace.clone(),
+            })
         })
     }
 
@@ -234,39 +234,6 @@ impl Context {
                 workspace.name
             ),
         })
-    }
-
-    /// Stores the run and its settings snapshot.
-    async fn create_run(
-        &self,
-        new: NewRun,
-        settings: Settings,
-        progress: Vec<TrackedWrite>,
-    ) -> Result<Run, store::Error> {
-        let id = new.id;
-        // An existing run's snapshot must be neither replaced nor deleted.
-        let _guard = self.creating.lock(id).await;
-        if self.store.has_run(id).await? {
-            return Err(store::Error::Exists(id.to_string()));
-        }
-        let run_dir = RunDir::new(&self.data_dir, id);
-        // Write the snapshot first, because the run may start immediately.
-        snapshot::write(self.store.blobs(), run_dir.clone(), settings).await?;
-        let create = async {
-            crate::run_data::shared_files::share(&self.store, &run_dir, vec![run_dir.settings()]).await?;
-            self.store.create_tracked_run(new, progress).await
-        };
-        let (durable, run) = tokio::join!(snapshot::make_durable(run_dir.clone()), create);
-        if run.is_err() {
-            // A commit may have succeeded although its reply was lost. Retention removes a directory without a run.
-            if self.store.has_run(id).await.is_ok_and(|exists| !exists) {
-                snapshot::discard(run_dir).await;
-            }
-        } else if let Err(error) = durable {
-            // If a power failure loses the snapshot, the run fails with an error.
-            tracing::warn!(%error, "the settings of a new run can't be made durable");
-        }
-        run
     }
 }
 

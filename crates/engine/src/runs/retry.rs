@@ -1,13 +1,16 @@
 //! Repeats a finished run with the same code and options. A retry is never auto-applied: the run may be that of a user who may
 //! not apply.
 
+use std::collections::HashSet;
+
 use authz::Principal;
 use lifecycle::RunCause;
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
 use runner::RunDir;
-use store::{PageRequest, Run, RunFilter, RunOptions, STATE_REPAIR, Workspace};
+use store::{AuditEvent, PageRequest, Run, RunFilter, RunOptions, STATE_REPAIR, Workspace};
 
+use super::create::Prepared;
 use crate::run_data::run_variables;
 use crate::run_data::snapshot;
 use crate::{Engine, Refusal, RunRequest};
@@ -25,15 +28,42 @@ pub(super) const fn cause_of_repeat(run: &Run) -> RunCause {
 }
 
 impl Engine {
-    /// Repeats a run that failed or was stopped, within its change, in that change's order.
+    /// Repeats runs that failed or were stopped, within their changes and in this order. All that can be repeated are stored in one
+    /// transaction, each with the entry `audit` in the audit log.
     ///
-    /// # Errors
-    /// [`Refusal`] unless the caller may queue a run, this one was unsuccessful, and no later run has taken its place.
-    pub async fn retry_in_change(&self, caller: Principal<'_>, run: RunId) -> Result<Run, Refusal> {
+    /// The result for a run is a [`Refusal`] unless the caller may queue a run, this one was unsuccessful, no later run has taken
+    /// its place, and its change is not undone.
+    pub async fn retry_together(
+        &self,
+        caller: Principal<'_>,
+        runs: &[RunId],
+        audit: &AuditEvent,
+    ) -> Result<Vec<Result<RunId, Refusal>>, Refusal> {
+        let mut results = Vec::new();
+        let mut workspaces = HashSet::new();
+        for run in runs {
+            let prepared = Box::pin(self.prepare_retry(caller, *run)).await.and_then(|one| {
+                let twice =
+                    || Refusal::Conflict("another selected run of its workspace is retried".to_owned());
+                workspaces.insert(one.workspace.id).then_some(one).ok_or_else(twice)
+            });
+            if let Err(failure @ Refusal::Failed(_)) = prepared {
+                return Err(failure);
+            }
+            results.push(prepared);
+        }
+        let prepared = Vec::from_iter(results.iter().flatten());
+        let writes = prepared.iter().map(|one| one.write(audit.clone())).collect();
+        self.context.create_together(&prepared, writes).await.map_err(Refusal::of_record)?;
+        Ok(results.into_iter().map(|result| result.map(|one| one.new.id)).collect())
+    }
+
+    async fn prepare_retry(&self, caller: Principal<'_>, run: RunId) -> Result<Prepared, Refusal> {
         let (run, workspace) = self.run_for(caller, run, Action::QueueRun).await?;
         if !run.was_unsuccessful() {
             return Err(Refusal::Conflict(format!("the run has not failed ({})", run.state.name())));
         }
+        self.refuse_undone(&run).await?;
         if let Some(later) = self.later_than(&run).await? {
             return Err(Refusal::Conflict(format!(
                 "the later run {} has taken its place ({})",
@@ -42,7 +72,20 @@ impl Engine {
             )));
         }
         let request = self.request_to_retry(&run, &workspace).await?;
-        self.queue_for_user(caller, &workspace, RunId::generate(), cause_of_repeat(&run), &request).await
+        let registry = self.context.repositories.registry().await?;
+        let cause = cause_of_repeat(&run);
+        Ok(self.prepare_for_user(caller, &registry, &workspace, RunId::generate(), cause, &request).await?.0)
+    }
+
+    /// A retry would carry the change to workspaces that it had not reached.
+    async fn refuse_undone(&self, run: &Run) -> Result<(), Refusal> {
+        let Some(change) = run.options.change.filter(|_| !run.facts.plan_only) else { return Ok(()) };
+        match self.context.store.undo_of_change(change).await? {
+            Some(_) => Err(Refusal::Conflict(
+                "its change has been undone; push a revert or a fix, or use `signalbox run start`".to_owned(),
+            )),
+            None => Ok(()),
+        }
     }
 
     /// Queues a retry that a client has put together. The request cannot express an undo or a state edit, so those are copied.
@@ -63,6 +106,10 @@ impl Engine {
         let id = RunId::generate();
         if original.options.undoes.is_none() && original.options.state_edit.is_none() {
             let mut request = request.clone();
+            if !request.plan_only {
+                self.refuse_undone(&original).await?;
+            }
+            self.context.omit_replaced(&original, &mut request.options.plan.replace_addrs).await?;
             self.use_code_of(&original, workspace, &mut request).await?;
             return self.queue_for_user(caller, workspace, id, RunCause::User, &request).await;
         }
@@ -76,6 +123,7 @@ impl Engine {
 
     async fn request_to_retry(&self, run: &Run, workspace: &Workspace) -> Result<RunRequest, Refusal> {
         let mut request = RunRequest { retries: Some(run.id), ..self.same_request(run, "Retry of").await? };
+        self.context.omit_replaced(run, &mut request.options.plan.replace_addrs).await?;
         self.use_code_of(run, workspace, &mut request).await?;
         Ok(request)
     }

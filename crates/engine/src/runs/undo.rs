@@ -8,8 +8,9 @@ use lifecycle::id::{ChangeId, ConfigurationVersionId, RunId, WorkspaceId};
 use lifecycle::undo::{self, Effect, LeftOut, PastRun, Undone};
 use lifecycle::{RunCause, RunVariable, Stage, State};
 use review::Review;
-use store::{Digest, Operation, PageRequest, Run, RunFilter, RunOptions, Workspace};
+use store::{Digest, Operation, PageRequest, Run, RunFilter, RunOptions, STATE_REPAIR, Workspace};
 
+use super::create::Prepared;
 use super::undo_losses;
 use crate::context::Context;
 use crate::run_data::run_variables;
@@ -19,7 +20,6 @@ use crate::{Engine, Refusal, RunRequest};
 const PAGE_SIZE: u32 = 25;
 /// How many pages of a workspace's runs are searched.
 const MAX_PAGES: u32 = 80;
-const MAX_TITLE_CHARS: usize = 60;
 
 /// What the undo of a run would do in its workspace.
 #[derive(Debug)]
@@ -45,15 +45,10 @@ impl History {
     fn others(&self, undone: &Undone) -> Vec<String> {
         let name = |past: &PastRun| {
             let id = past.change.map_or_else(|| past.id.to_string(), |change| change.to_string());
-            Some(format!("{id} ({})", title(self.runs.get(&past.id)?)))
+            Some(format!("{id} ({})", self.runs.get(&past.id)?.title()))
         };
         undone.others(&self.past).into_iter().filter_map(name).collect()
     }
-}
-
-fn title(run: &Run) -> String {
-    let line = run.options.message.lines().next().unwrap_or_default();
-    String::from_iter(lifecycle::wire::title(line, &run.created_by).chars().take(MAX_TITLE_CHARS))
 }
 
 fn past(run: &Run, code: Option<String>) -> PastRun {
@@ -173,6 +168,17 @@ impl Context {
         Ok(self.history(run.workspace, undone.restored_seq + 1).await?.others(undone))
     }
 
+    /// The workspace's newest repairs of its state that were applied.
+    async fn repairs_of(&self, workspace: WorkspaceId) -> Result<Vec<Run>, store::Error> {
+        let filter = RunFilter {
+            workspace: Some(workspace),
+            states: Some(vec![State::Applied]),
+            sources: Some(vec![STATE_REPAIR.to_owned()]),
+            ..RunFilter::default()
+        };
+        Ok(self.store.newest_runs(&filter, PageRequest::first(PAGE_SIZE * MAX_PAGES)).await?.items)
+    }
+
     /// Refuses the plan of an undo that would destroy a resource only because the earlier code has no block for its address.
     pub(crate) async fn check_undo_plan(
         &self,
@@ -182,13 +188,17 @@ impl Context {
     ) -> Result<Option<String>, store::Error> {
         let Some(undone) = &run.options.undoes else { return Ok(None) };
         let history = self.history(run.workspace, undone.restored_seq + 1).await?;
-        let since = history.past.iter().rev().filter(|past| past.seq > undone.restored_seq);
+        let since = history.past.iter().filter(|past| past.seq > undone.restored_seq);
+        let repairs = self.repairs_of(run.workspace).await?;
+        let repairs = repairs.iter().filter(|repair| repair.seq > undone.restored_seq);
+        let mut since = Vec::from_iter(since.filter_map(|past| history.runs.get(&past.id)).chain(repairs));
+        since.sort_by_key(|other| other.state_changed_at);
         let readdresses = |run: &&Run| {
             run.has_launched_apply()
                 && run.plan.as_ref().is_some_and(|plan| plan.counts().moves + plan.imports > 0)
         };
         let mut applied = Vec::new();
-        for other in since.filter_map(|past| history.runs.get(&past.id)).filter(readdresses) {
+        for other in since.into_iter().filter(readdresses) {
             applied.extend(stored_plan::masked_review(&self.store, other).await?);
         }
         if applied.is_empty() {
@@ -267,23 +277,24 @@ impl Engine {
         Ok(store.runs_with(&ids).await?.into_values().find(undoes_it))
     }
 
-    /// Queues the undo of a run as a part of `change`, and pauses auto-apply. It is never auto-applied. The undos of downstream workspaces must be
-    /// queued first.
-    ///
-    /// # Errors
-    /// [`Refusal`] if the caller may not queue a run, or there is nothing to restore.
-    pub async fn undo(&self, caller: Principal<'_>, run: RunId, change: ChangeId) -> Result<Run, Refusal> {
+    /// Prepares the undo of a run as a part of `change`. It is never auto-applied.
+    pub(super) async fn prepare_undo(
+        &self,
+        caller: Principal<'_>,
+        run: RunId,
+        change: ChangeId,
+    ) -> Result<Prepared, Refusal> {
         let (run, workspace) = self.run_for(caller, run, Action::QueueRun).await?;
         let restoration = self.restoration(caller, &run, &workspace).await?;
         let Restoration { undone, configuration, .. } = restoration.map_err(|why| {
             Refusal::Conflict(format!("{} cannot be undone, because {why}", workspace.name))
         })?;
-        // No run that is queued already may build on the change unattended. A user who may only plan says no to nothing.
-        if self.access(caller, &workspace).allows(Action::Apply) {
-            store::unaudited(self.context.store.pause_for_change(&run, caller.name(), self.now())).await?;
-        }
-        let request = RunRequest::undoing(format!("Undo: {}", title(&run)), undone, configuration, change);
-        self.queue_for_user(caller, &workspace, RunId::generate(), RunCause::Undo, &request).await
+        let request = RunRequest::undoing(format!("Undo: {}", run.title()), undone, configuration, change);
+        let registry = self.context.repositories.registry().await?;
+        Ok(self
+            .prepare_for_user(caller, &registry, &workspace, RunId::generate(), RunCause::Undo, &request)
+            .await?
+            .0)
     }
 }
 

@@ -82,6 +82,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     {
         (outcome, why) = (PlanOutcome::Failed, Some(refusal));
     }
+    let mut notes = Vec::new();
     let mut target = None;
     if outcome != PlanOutcome::Failed {
         match verify::plan(context, run, workspace, outcome).await {
@@ -102,20 +103,25 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
             let mut basis = basis::of_plan(context, run, plan, target, had_resources).await?;
             if !run.facts.plan_only {
                 basis.ancestry = Box::pin(ancestry::of(context, run, code)).await?;
-                basis.provenance = Box::pin(provenance::of(context, run, workspace)).await?;
+                basis.provenance = Box::pin(provenance::of(context, run)).await?;
                 basis.is_new_upload = Box::pin(provenance::is_new_upload(context, run, workspace)).await?;
                 basis.inputs = Box::pin(context.inputs_of(run, workspace)).await?;
                 basis.also_undoes = Box::pin(context.also_undone_by(run)).await?;
+                basis.flags = context.store.flags_of(run.workspace).await?;
+                let mut upstream = Box::pin(context.upstream_flags(&[run.workspace])).await?;
+                basis.upstream_flags = upstream.remove(&run.workspace).unwrap_or_default();
                 basis.policy_sets = Some(PolicySets::default());
             }
             plan.basis = Some(Box::new(basis));
         }
-        *plan.approvals = Box::pin(approvals_of(context, run, workspace, code, plan)).await?;
+        let (approvals, note) = Box::pin(approvals_of(context, run, workspace, code, plan)).await?;
+        *plan.approvals = approvals;
+        notes.extend(note);
     }
     if !run.entry().bypasses_queue {
         secrets::remember(context, run, plan.as_ref()).await?;
     }
-    let update = RunUpdate { configuration_version, plan, error: why.clone(), ..RunUpdate::default() };
+    let update = RunUpdate { configuration_version, plan, notes, error: why.clone(), ..RunUpdate::default() };
     let policies = !run.facts.cause.is_assessment() && context.authorizer().has_policies(workspace);
     Ok(Conclusion { event: Event::PlanEnded { outcome, policies }, why, update })
 }

@@ -1,8 +1,8 @@
-//! Finds out what a plan's code means for a [pause](lifecycle::pause) of auto-apply.
+//! Finds out what a plan's code means for its workspace's [flags](lifecycle::flag).
 
 use lifecycle::StageError;
 use lifecycle::access::Action;
-use lifecycle::pause::Provenance;
+use lifecycle::revision::Provenance;
 use store::{ConfigurationVersion, Run, Workspace};
 
 use super::job::settings_of;
@@ -10,11 +10,7 @@ use crate::context::Context;
 use crate::state::terraform_workspace::is_from_source;
 
 /// How the run's code relates to the workspace's source. A pinned commit says that itself.
-pub(super) async fn of(
-    context: &Context,
-    run: &Run,
-    workspace: &Workspace,
-) -> Result<Provenance, StageError> {
+pub(super) async fn of(context: &Context, run: &Run) -> Result<Provenance, StageError> {
     let Some(id) = run.configuration_version.filter(|_| run.options.commit.is_none() && !is_from_source(run))
     else {
         return Ok(Provenance::Current);
@@ -34,8 +30,14 @@ pub(super) async fn of(
         return Ok(Provenance::Older);
     }
     let is_current = if settings_of(context, run)?.source.is_some() {
+        if own.created_by.is_some() {
+            return Ok(Provenance::Uploaded);
+        }
         // The source may have changed since any earlier run, but the user said no to this very code.
-        workspace.pause.as_ref().and_then(|pause| pause.run).is_some_and(|paused| id == paused.sibling())
+        let flags = store.flags_of(run.workspace).await?;
+        flags
+            .iter()
+            .any(|flag| flag.kind.is_refusal() && flag.run.is_some_and(|stopped| id == stopped.sibling()))
     } else {
         !store.current_configuration_version(run.workspace).await?.as_ref().is_some_and(replaces)
     };

@@ -5,7 +5,7 @@ use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
 use lifecycle::job::JobEvent;
 use lifecycle::{Event, Stage};
-use store::{Actor, Error, JobUpdate, Lock, LostApply, RecordError, RunEvent, RunUpdate, Store};
+use store::{Actor, Error, Intent, JobUpdate, Lock, LostApply, RecordError, RunEvent, RunUpdate, Store};
 
 /// The reason why the database may lack recent changes.
 #[derive(Debug, Clone, Copy)]
@@ -31,7 +31,7 @@ pub async fn cancel_unfinished_runs(
         }
         Recovery::Adoption => "recovered with `signalbox storage adopt`".to_owned(),
     };
-    store.set_restored(now).await?;
+    store.flag_restored(None, now).await?;
     let lost = store.lost_applies().await?;
     for apply in &lost {
         lock_after_lost_apply(store, apply, &cause, now).await?;
@@ -64,7 +64,7 @@ pub async fn cancel_unfinished_runs(
             update: RunUpdate {
                 error: Some(words),
                 force_cancel_from: Some(now),
-                is_displacement: true,
+                intent: Intent::Displacement,
                 ..RunUpdate::default()
             },
         };

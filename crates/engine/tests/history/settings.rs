@@ -79,6 +79,8 @@ pub enum Link {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Feature {
+    /// No block sets `confirm_first_plan`.
+    FirstPlansWait,
     Supersede,
     Policies,
     DistrustBots,
@@ -329,6 +331,7 @@ impl Settings {
             block.has_terraform_workspace.then(|| "terraform_workspace = \"blue\"\n".to_owned()),
             (!block.backend_edited_at.is_empty())
                 .then(|| format!("backend_config = {{ retries = {} }}\n", block.backend_edited_at.len())),
+            (!self.has(Feature::FirstPlansWait)).then(|| "confirm_first_plan = false\n".to_owned()),
             block.on_agents.then(|| "agent_pool = \"pool\"\n".to_owned()),
             self.has(Feature::DriftChecks)
                 .then(|| format!("drift_detection {{ {} }}\n", cron(self.drift_checked_at))),

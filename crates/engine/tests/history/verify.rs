@@ -145,9 +145,8 @@ impl World {
         let states = self.ids.keys().filter(|_| has_pull_requests);
         let states = states.filter_map(|one| Some((*one, self.states(*one, 1).pop()?))).collect();
         for workspace in self.ids.keys() {
-            let stored = self.read_workspace(*workspace);
-            let shows_cause =
-                stored.pause.is_some() || stored.restored_at.is_some() || stored.hold_reason().is_some();
+            let shows_cause = !self.flags(self.ids[workspace]).is_empty()
+                || self.read_workspace(*workspace).hold_reason().is_some();
             self.oracle.check_branch(&self.outside.lock(), *workspace, shows_cause)?;
             if self.is_up_to_date(*workspace) && !self.has(Feature::LocalBackend) {
                 let state = self.states(*workspace, 1).pop().unwrap_or_default();

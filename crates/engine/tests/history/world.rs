@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use config::Config;
 use engine::Engine;
 use lifecycle::State;
+use lifecycle::flag::{Concern, Flag};
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
 use lifecycle::readiness::Readiness;
 use runner::MachineSettings;
@@ -275,24 +276,25 @@ impl World {
     pub fn was_warned(&self, run: &Run) -> bool {
         run.basis().is_some_and(|basis| basis.hazard.is_some())
             || self
-                .call_engine(async |engine| engine.store().workspace(run.workspace).await.unwrap())
-                .restored_at
-                .is_some()
+                .flags(run.workspace)
+                .iter()
+                .any(|flag| flag.kind.concern() == Concern::State && flag.run != Some(run.id))
+    }
+
+    pub fn flags(&self, workspace: WorkspaceId) -> Vec<Flag> {
+        self.call_engine(async |engine| engine.store().flags_of(workspace).await.unwrap())
     }
 
     /// Whether the page of an unfinished run has any warning.
     pub fn shows_warning(&self, id: RunId) -> bool {
-        self.readiness()
-            .iter()
-            .any(|(run, readiness)| run.id == id && readiness.reasons_to_select().count() > 0)
+        self.readiness().iter().any(|(run, readiness)| run.id == id && readiness.warnings().count() > 0)
     }
 
     /// Whether lists and pages call the workspace up to date.
     pub fn is_up_to_date(&self, workspace: Workspace) -> bool {
-        let id = self.ids[&workspace];
-        let found =
-            self.call_engine(async |engine| watcher::Watcher::new(engine).branch_statuses(Some(id)).await);
-        found.unwrap().iter().any(|one| one.status == lifecycle::branch::Status::UpToDate)
+        let only = store::Visibility::Workspaces(vec![self.ids[&workspace]]);
+        let found = self.call_engine(async |engine| watcher::Watcher::new(engine).statuses(&only).await);
+        found.unwrap().iter().any(|(_, status)| status.summary == lifecycle::status::Summary::UpToDate)
     }
 
     pub fn fail(&self, violation: &str) -> ! {

@@ -358,6 +358,9 @@ fn corrupt_run_is_isolated_and_force_cancelable() {
             let ended = daemon.ends(run);
             let words = ended.damaged.unwrap_or_default();
             assert!(words.contains(column), "{what}: {words}");
+            // Another user has stopped the run ahead of it.
+            daemon.reaches_in_time(next, State::PolicyChecked);
+            daemon.act(next, RunAction::Apply);
             daemon.reaches_in_time(next, State::Applied);
             // If the log's digest was lost, cleanup leaves its file.
             if column != "logs" {

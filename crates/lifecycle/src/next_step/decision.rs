@@ -86,7 +86,6 @@ fn permitted(audience: Audience<'_>, action: Action, otherwise: &str) -> String 
 /// Explains a wait that a user would not expect, unless the step or a warning does.
 pub(super) fn background(reason: &Reason, readiness: &Readiness) -> Option<String> {
     match reason {
-        Reason::Paused(pause) => Some(format!("Auto-apply was paused by {}.", text::escaped(&pause.by))),
         Reason::NoPermission | Reason::CreatorDistrusted => {
             Some(format!("It was not auto-applied, because {reason}."))
         }

@@ -51,6 +51,7 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Vec<Blocke
         State::NeedsConfirmation | State::PolicyChecked => all.extend(lock(workspace)),
         _ => {}
     }
+    all.retain(|blocker| !(run.has_own_lock && matches!(blocker, Blocker::Lock(_))));
     if is_pending {
         all.extend(workspace.low_space.map(Blocker::Space));
         // A user's run behind this one must not be delayed.

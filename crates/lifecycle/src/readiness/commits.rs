@@ -7,7 +7,7 @@ use crate::{Consent, RunCause};
 /// The commit that changed the workspace's code after the run's commit, if one has.
 pub(super) fn newer(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Option<String> {
     // Older code is what an undo is for, and a repair applies none.
-    let commit = run.commit.as_ref().filter(|_| run.facts.cause != RunCause::Undo && !run.is_repair);
+    let commit = run.commit.as_ref().filter(|_| run.facts.cause != RunCause::Undo && !run.entry.is_repair);
     let commit = commit.filter(|commit| commit.pinned.is_some() || run.facts.fetches)?;
     let current = workspace
         .tracking

@@ -23,6 +23,8 @@ pub enum Ending {
     InputChanged(String),
     #[error("the state has changed since the plan was made")]
     Outdated,
+    #[error("the repair {0} of the state goes first")]
+    Repair(RunId),
     #[error("the freeze has ended, and the plan is over a day old; it must be repeated")]
     Stale,
     #[error("{} changed after the plan was made", listed(.0))]
@@ -48,6 +50,7 @@ impl Ending {
     pub fn cause_to_repeat(&self) -> Option<String> {
         match self {
             Self::Stale => Some("its plan has waited for a freeze for over a day".to_owned()),
+            Self::Repair(run) => Some(format!("the repair {run} of the state went first")),
             Self::Changed(names) => Some(format!("{} changed", listed(names))),
             Self::Lapsed { cause, is_repeatable: true } => Some(cause.clone()),
             _ => None,
@@ -85,6 +88,12 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, standing: &St
     if let Some(name) = run.relations.changed_input.as_ref().filter(|_| is_waiting) {
         return Some(Ending::InputChanged(name.clone()));
     }
+    // The repair would outdate the plan, which may destroy what the repair is about to save.
+    let repair = workspace.queue.iter().find(|entry| entry.is_repair && entry.state == State::Pending);
+    if let Some(repair) = repair.filter(|_| is_waiting && !(run.entry.is_repair || run.entry.bypasses_queue))
+    {
+        return Some(Ending::Repair(repair.run));
+    }
     if is_waiting && run.controls.is_stale(&run.approvals, run.plan_age) {
         return Some(Ending::Stale);
     }
@@ -94,6 +103,11 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, standing: &St
     let ends_on_change = is_repeated || run.stamp.is_binding;
     if is_waiting && ends_on_change && !run.stamp.names.is_empty() {
         return Some(Ending::Changed(run.stamp.names.clone()));
+    }
+    // A run cannot go back to what the override has let it pass.
+    if let Some(by) = run.lapsed_override.as_ref().filter(|_| is_waiting) {
+        let cause = format!("the override of {} no longer counts", text::escaped(by));
+        return Some(Ending::Lapsed { cause, is_repeatable: is_own });
     }
     if let Standing::Lapsed { by, cause } = standing {
         // A newer push has had a run of its own.

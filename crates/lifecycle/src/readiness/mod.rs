@@ -20,7 +20,7 @@ pub use snapshot::{
 
 use self::standing::Standing;
 use crate::State;
-use crate::approvals::{Confirmation, Tally};
+use crate::approvals::{Approvals, Confirmation, Tally};
 use crate::catalog::Description;
 use crate::confirmation::Reason;
 use crate::consent::Decision;
@@ -165,10 +165,10 @@ impl Readiness {
         self.controls.warnings.iter()
     }
 
-    /// Why a confirmation of several plans must name this one: its warnings, and a pause, after which the plan may still contain
-    /// the change that a colleague said no to.
-    pub fn reasons_to_select(&self) -> impl Iterator<Item = &Reason> {
-        self.warnings().chain(self.confirmations.iter().filter(|reason| matches!(reason, Reason::Paused(_))))
+    /// A warning about the plan's changes that keeps it waiting, and that no one has confirmed.
+    pub fn undecided(&self, approvals: &Approvals) -> Option<&Reason> {
+        let is_seen = |reason| approvals.confirmations.iter().any(|one| one.covers(reason));
+        self.confirmations.iter().find(|reason| reason.is_about_changes() && !is_seen(reason))
     }
 
     /// The first blocker and all missing approvals, or else an unexpected confirmation, phrased to follow "waiting for".

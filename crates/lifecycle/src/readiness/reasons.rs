@@ -5,8 +5,9 @@ use super::snapshot::{PlanSnapshot, RunSnapshot, Upload, WorkspaceSnapshot};
 use crate::confirmation::Reason;
 use crate::consent::Decision;
 use crate::controls::Controls;
+use crate::flag::{Concern, Flag};
 use crate::revision::{Ancestry, Arrival, Objection};
-use crate::{Consent, RunCause, State, gate, pause};
+use crate::{Consent, RunCause, State, gate};
 
 /// Every reason, even those that the run's consent covers.
 pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Vec<Reason> {
@@ -15,22 +16,28 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
     }
     let mut all = Vec::from_iter(missing_authorization(workspace, run, plan));
     let after_authorization = all.len();
-    all.extend(gate::stored_reasons(workspace.is_restored, &workspace.baseline, plan.basis.as_ref()));
+    let stored =
+        gate::stored_reasons(&workspace.flags, &workspace.baseline, plan.basis.as_ref(), &plan.planned);
+    let is_of_code =
+        |reason: &Reason| matches!(reason, Reason::Flag(flag) if flag.kind.concern() != Concern::State);
+    let (flags_of_code, of_state): (Vec<_>, Vec<_>) = stored.partition(is_of_code);
+    all.extend(of_state);
     all.extend(first_plan(workspace, run, plan));
     if run.facts.cause == RunCause::Undo {
         all.extend(of_undo(plan));
-    } else if !run.is_repair {
+    } else if !run.entry.is_repair {
         all.extend(upstream_doubt(workspace, run));
         all.extend(of_code(workspace, run, plan));
     }
     all.extend(commits::replacement(workspace, run).map(Reason::NewerCommit));
     all.extend((!run.stamp.names.is_empty()).then(|| Reason::VariablesChanged(run.stamp.names.clone())));
+    // Last, because what is wrong with this very plan matters more.
+    all.extend(flags_of_code);
+    all.extend(upstream_flags(workspace, run, plan));
     all.extend(plan.review.filter(|review| !review.matches).map(|review| Reason::DiffersFromReview {
         number: review.number,
         was_unrefreshed: review.was_unrefreshed,
     }));
-    // Last, because what is wrong with the plan matters more.
-    all.extend(paused(workspace, run, plan).filter(|_| after_authorization == 0));
     let controls = with_warnings(&run.controls, &all);
     let unmet = controls.unmet(&run.approvals).map(Box::new).map(Reason::Unapproved);
     all.splice(after_authorization..after_authorization, unmet);
@@ -80,12 +87,18 @@ fn missing_authorization(
     }
 }
 
-/// A new upload is a person's consent, because CI jobs routinely cancel their older runs.
-fn paused(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Option<Reason> {
-    let is_new_upload = plan.basis.as_ref().is_some_and(|basis| basis.is_new_upload);
-    let pause =
-        workspace.pause.as_ref().filter(|_| relies_on_setting(run.facts.consent) && !is_new_upload)?;
-    Some(Reason::Paused(Box::new(pause.clone())))
+/// One warning for each action of a user, which may have flagged several workspaces, and this one too.
+fn upstream_flags(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Vec<Reason> {
+    let own = workspace.flags.iter().chain(plan.basis.iter().flat_map(|basis| &basis.flags));
+    let mut shown = Vec::<&Flag>::from_iter(own.filter(|flag| flag.holds(&plan.planned)));
+    let mut reasons = Vec::new();
+    for (name, flag) in run.relations.flags.iter().filter(|(_, flag)| flag.holds(&plan.planned)) {
+        if !shown.iter().any(|other| other.has_cause_of(flag)) {
+            shown.push(flag);
+            reasons.push(Reason::UpstreamFlag(name.clone(), Box::new(flag.clone())));
+        }
+    }
+    reasons
 }
 
 /// Before the first accepted plan there is no baseline, so a wrong state or wrong variables cannot be detected.
@@ -97,9 +110,19 @@ fn first_plan(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnaps
     // Earlier releases left only these traces of a workspace's use.
     let is_unused = baseline.rollout.last_apply.is_none() && !baseline.state.has_resources;
     let is_empty = basis.is_some_and(|basis| basis.is_external && !basis.state.has_resources);
+    let is_new_state = relies_on_setting(consent) && is_unused && is_empty;
+    // The state may be missing or another workspace's, wherever it is stored.
+    let is_unattended = relies_on_setting(consent)
+        && run.origin.is_automatic()
+        && baseline.rollout.last_apply.is_none()
+        && baseline.applied_code().is_none();
     let reasons = [
-        workspace.settings.confirms_first_plan.then_some(Reason::FirstPlan),
-        (relies_on_setting(consent) && is_unused && is_empty).then_some(Reason::NewExternalState),
+        workspace
+            .settings
+            .confirms_first_plan
+            .unwrap_or(is_unattended && !is_new_state)
+            .then_some(Reason::FirstPlan),
+        is_new_state.then_some(Reason::NewExternalState),
     ];
     reasons.into_iter().flatten().collect()
 }
@@ -153,8 +176,6 @@ fn of_code(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot
     let is_unreviewed_destruction =
         lacks_review && run.origin.is_indirect() && plan.destroys_any && !destroys;
     let dependents = &run.relations.dependents;
-    // As a warning, this ends the confirmations that the plan already has.
-    let discarded = workspace.pause.as_ref().filter(|pause| pause.cause == pause::Cause::ChangeDiscarded);
     let reasons = [
         is_unreviewed_push.then_some(Reason::NotReviewed),
         (destroys && relies_on_setting(run.facts.consent)).then_some(Reason::Destroys),
@@ -164,7 +185,6 @@ fn of_code(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot
         (is_rollback || objection == Some(Objection::Rollback))
             .then_some(Reason::Commit(Objection::Rollback)),
         of_upload,
-        discarded.and_then(|pause| pause.run).filter(|_| !run.facts.destroy).map(Reason::DiscardedChange),
     ];
     reasons.into_iter().flatten().collect()
 }

@@ -8,8 +8,8 @@ use crate::baseline::{Baseline, Basis};
 use crate::consent::AutoApplySettings;
 use crate::controls::Controls;
 use crate::doubts::Suspicion;
+use crate::flag::{Flag, Planned};
 use crate::id::RunId;
-use crate::pause::Pause;
 use crate::queue::Entry;
 use crate::revision::{Arrival, Revision};
 use crate::rollout;
@@ -31,10 +31,8 @@ pub struct WorkspaceSnapshot {
     pub low_space: Option<LowSpace>,
     /// Whether a push to many workspaces of its repository is being recorded.
     pub is_recording_push: bool,
-    /// Whether no plan has been accepted since a restore.
-    pub is_restored: bool,
-    /// Set while auto-apply is paused.
-    pub pause: Option<Pause>,
+    /// Its flags, oldest first.
+    pub flags: Vec<Flag>,
     /// What earlier runs established.
     pub baseline: Baseline,
     /// The current settings.
@@ -59,8 +57,8 @@ pub struct Settings {
     pub auto_apply: AutoApplySettings,
     /// `auto_apply_reviewed`.
     pub requires_review: bool,
-    /// `confirm_first_plan`.
-    pub confirms_first_plan: bool,
+    /// `confirm_first_plan`, if it is set.
+    pub confirms_first_plan: Option<bool>,
 }
 
 /// A workspace's position in its repository.
@@ -95,8 +93,10 @@ pub struct RunSnapshot {
     pub created_at: Timestamp,
     /// Whether its plan may leave out changes, as a targeted one does.
     pub is_partial: bool,
-    /// Whether it edits the state, and applies no code.
-    pub is_repair: bool,
+    /// Whether it is a repair, and its user holds the workspace's lock.
+    pub has_own_lock: bool,
+    /// A user whose override has let its plan get this far, and no longer counts.
+    pub lapsed_override: Option<String>,
     /// Whether it is the destroy that the daemon has queued for a deleted root.
     pub is_of_deleted_root: bool,
     /// How other workspaces affect it.
@@ -136,7 +136,8 @@ impl RunSnapshot {
             short_lived: 0,
             created_at: Timestamp::MIN,
             is_partial: false,
-            is_repair: false,
+            has_own_lock: false,
+            lapsed_override: None,
             is_of_deleted_root: false,
             relations: Relations::default(),
             slots: None,
@@ -165,7 +166,7 @@ pub struct StampChanges {
     pub is_incomplete: bool,
 }
 
-/// How other workspaces, given by name, affect a run. An override lifts `blockers`, `unmatched` and `suspicions`.
+/// How other workspaces, given by name, affect a run. An override lifts `blockers`, `unmatched`, `suspicions` and earlier `flags`.
 #[derive(Debug, Clone, Default)]
 pub struct Relations {
     /// The first workspace that it waits for, and the others that hold it.
@@ -176,6 +177,8 @@ pub struct Relations {
     pub held_ahead: Option<RunId>,
     /// The upstream workspaces that may have failed on its code.
     pub suspicions: Vec<(String, Suspicion)>,
+    /// The flags of upstream workspaces that reach it.
+    pub flags: Vec<(String, Flag)>,
     /// A workspace whose outputs have changed since its plan read them.
     pub changed_input: Option<String>,
     /// For a destroy plan, the downstream workspaces that have resources.
@@ -213,6 +216,8 @@ pub struct CommitSnapshot {
 pub struct PlanSnapshot {
     /// `None` for a plan of an earlier release.
     pub basis: Option<Basis>,
+    /// What flags depend on.
+    pub planned: Planned,
     /// How many resources it creates or replaces.
     pub creates: u64,
     /// Whether it destroys or replaces a resource.

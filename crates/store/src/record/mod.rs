@@ -81,7 +81,7 @@ pub use run_filter::RunFilter;
 pub use run_results::{PlanSummary, PolicyCheckRecord, PolicyCounts};
 pub use run_task::{RunTask, TaskResult, TaskStageRecord, TaskStatus, WorkspaceTask};
 pub use run_trigger::RunTrigger;
-pub use run_writes::{Launch, NewRun, RunEvent, RunUpdate, RunWrite};
+pub use run_writes::{Intent, Launch, NewRun, RunEvent, RunUpdate, RunWrite};
 pub use settings::{ExecutionMode, Settings, Source};
 pub use sign_in::SignIn;
 pub use signing_key::SigningKey;

@@ -7,16 +7,16 @@ use jiff::{SignedDuration, Timestamp};
 use lifecycle::approvals::Approvals;
 use lifecycle::baseline::Basis;
 use lifecycle::doubts::Code;
+use lifecycle::flag::Planned;
 use lifecycle::id::{AgentPoolId, ChangeId, ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::inputs::Input;
-use lifecycle::pause::Provenance;
 use lifecycle::readiness::Stall;
-use lifecycle::revision::Revision;
+use lifecycle::revision::{Provenance, Revision};
 use lifecycle::rollout::{Initiator, OrderedRun};
 use lifecycle::state_edit::StateEdit;
 use lifecycle::turns::Lane;
 use lifecycle::undo::Undone;
-use lifecycle::{Facts, PlanOptions, RunCause, RunVariable, Stage, State, queue};
+use lifecycle::{Consent, Facts, PlanOptions, RunCause, RunVariable, Stage, State, queue};
 use serde::{Deserialize, Serialize};
 
 use super::run_results::{PlanSummary, PolicyCheckRecord};
@@ -37,6 +37,8 @@ pub const BY_UPLOAD: &str = "tfe-configuration-version";
 
 /// The texts before and after the name of a failed `after_apply` hook in [`Run::error`].
 pub const FAILED_HOOK: (&str, &str) = ("the apply succeeded, but ", " did not; see the log");
+
+const MAX_TITLE_CHARS: usize = 60;
 
 /// A run.
 #[derive(Debug, Clone, PartialEq)]
@@ -93,6 +95,7 @@ pub(crate) const fn entry(
     state: State,
     facts: Facts,
     has_configuration: bool,
+    is_repair: bool,
     lane: Lane,
 ) -> queue::Entry {
     let fetch = match (facts.fetches, has_configuration) {
@@ -108,6 +111,7 @@ pub(crate) const fn entry(
         on_agent: facts.on_agent,
         priority: facts.priority,
         is_ordered: !facts.bypasses_queue(state) && facts.cause.is_ordered(),
+        is_repair,
         lane,
     }
 }
@@ -116,7 +120,14 @@ impl Run {
     /// Returns the run's entry in its workspace's queue.
     pub fn entry(&self) -> queue::Entry {
         let lane = Lane::of(self.options.change, &self.created_by, self.facts.priority);
-        entry(self.id, self.state, self.facts, self.configuration_version.is_some(), lane)
+        entry(
+            self.id,
+            self.state,
+            self.facts,
+            self.configuration_version.is_some(),
+            self.options.state_edit.is_some(),
+            lane,
+        )
     }
 
     /// What users have decided about its plan.
@@ -152,10 +163,37 @@ impl Run {
 
     /// How its code relates to its workspace's source.
     pub fn provenance(&self) -> Provenance {
+        self.provenance_with(self.basis())
+    }
+
+    fn provenance_with(&self, basis: Option<&Basis>) -> Provenance {
         match &self.options.commit {
             Some(commit) if commit.was_outdated => Provenance::Older,
-            _ => self.basis().map(|basis| basis.provenance).unwrap_or_default(),
+            _ => basis.map(|basis| basis.provenance).unwrap_or_default(),
         }
+    }
+
+    /// What flags depend on, if its plan has this basis.
+    pub fn planned(&self, basis: Option<&Basis>) -> Planned {
+        Planned {
+            run: Some(self.id),
+            seq: self.seq,
+            creator: self.created_by.clone(),
+            creator_may_apply: self.facts.queued_with_apply_right,
+            is_confirmed_in_advance: self.facts.consent == Consent::Creator,
+            is_automatic: self.facts.cause.is_automatic(),
+            is_destroy: self.facts.destroy,
+            is_remedy: self.options.undoes.is_some() || self.options.state_edit.is_some(),
+            variables: self.options.variable_names.clone(),
+            provenance: self.provenance_with(basis),
+            is_new_upload: basis.is_some_and(|basis| basis.is_new_upload),
+        }
+    }
+
+    /// The start of its message, for use in a sentence.
+    pub fn title(&self) -> String {
+        let title = lifecycle::wire::title(&self.options.message, &self.created_by);
+        title.chars().take(MAX_TITLE_CHARS).collect()
     }
 
     /// Whether a push queued it.

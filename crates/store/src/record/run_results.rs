@@ -108,6 +108,15 @@ impl PlanSummary {
         }
     }
 
+    /// Replaces a user's name wherever it occurs.
+    pub(crate) fn relabel(&mut self, name: &str, label: &str) {
+        self.approvals.relabel(name, label);
+        for Basis { flags, upstream_flags, .. } in self.basis.iter_mut().map(|basis| &mut **basis) {
+            let all = flags.iter_mut().chain(upstream_flags.iter_mut().map(|upstream| &mut upstream.flag));
+            all.filter(|flag| flag.by == name).for_each(|flag| label.clone_into(&mut flag.by));
+        }
+    }
+
     /// Whether applying it may change an output.
     pub fn may_change_outputs(&self) -> bool {
         self.changed_outputs.as_ref().map_or(self.has_changes, |names| !names.is_empty())

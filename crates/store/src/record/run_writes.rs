@@ -9,7 +9,7 @@ use lifecycle::{Event, Facts, Stage, State, approvals};
 
 use super::run::{Run, RunOptions};
 use super::run_results::{PlanSummary, PolicyCheckRecord};
-use super::{Actor, Comment, Object};
+use super::{Actor, AuditEvent, Comment, Object, TrackedWrite};
 use crate::{ConsentRevision, Digest};
 
 /// A run to be queued.
@@ -77,9 +77,33 @@ pub enum RunWrite {
         /// Entries for the run's timeline.
         notes: Vec<Object<Comment>>,
     },
+    /// Queues a run, and writes its progress records.
+    Create(Box<NewRun>, Vec<TrackedWrite>),
+    /// Records that a user has said no to the change of a run that cannot be stopped, or has ended.
+    Refusal {
+        /// The run's ID.
+        run: RunId,
+        /// How they did.
+        intent: Intent,
+        /// The user.
+        by: String,
+        /// When.
+        at: Timestamp,
+    },
+    /// Makes a write, and stores an entry of the audit log for it alone.
+    Audited(Box<AuditEvent>, Box<RunWrite>),
 }
 
 impl RunWrite {
+    /// The event that it records, if any.
+    pub fn event(&self) -> Option<Event> {
+        match self {
+            Self::Event { happened, .. } => Some(happened.event),
+            Self::Audited(_, write) => write.event(),
+            Self::Record { .. } | Self::Create(..) | Self::Refusal { .. } => None,
+        }
+    }
+
     /// A [`RunWrite::Record`] for a run as it was read.
     pub const fn of_record(seen: &Run, changes: Vec<approvals::Change>, notes: Vec<Object<Comment>>) -> Self {
         Self::Record { run: seen.id, decided_in: seen.state, changes, notes }
@@ -103,13 +127,27 @@ pub struct Launch {
     pub at: Timestamp,
 }
 
+/// What a user means by stopping a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Intent {
+    /// Its changes are not wanted.
+    #[default]
+    Refusal,
+    /// The same, as a part of the undo of its change.
+    Undo,
+    /// Nothing: another run goes first, or a restore ends it.
+    Displacement,
+}
+
 /// New values of a run's other fields; `None` leaves a field as it is.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct RunUpdate {
     /// For a cancel event, when force-cancel becomes available. See [`Run::cancel`](super::Run::cancel).
     pub force_cancel_from: Option<Timestamp>,
-    /// Whether the run is stopped only so that another can go first, or by a restore. That does not pause auto-apply.
-    pub is_displacement: bool,
+    /// What a user means by discarding or canceling the run.
+    pub intent: Intent,
+    /// A warning about the changes of the plan that this event ends, if no one has decided on it.
+    pub undecided: Option<&'static str>,
     /// See [`Run::plan`](super::Run::plan).
     pub plan: Option<PlanSummary>,
     /// See [`Run::configuration_version`](super::Run::configuration_version).

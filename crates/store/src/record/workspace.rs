@@ -11,6 +11,7 @@ use lifecycle::{AccessLevel, State};
 use super::Settings;
 use super::lock::Lock;
 use super::resources::Resources;
+use super::run::Run;
 
 /// Whether the config file or the API manages a workspace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -111,11 +112,6 @@ pub struct Workspace {
     /// When the workspace was removed from the config file or deleted. A removed workspace retains its runs, state and
     /// lock, and accepts only destroy runs. A deleted one is invisible.
     pub removed_at: Option<Timestamp>,
-    /// When a backup was restored, until a user next decides on a plan. The state lacks anything applied after the
-    /// backup, so a plan might recreate it.
-    pub restored_at: Option<Timestamp>,
-    /// Set while auto-apply is paused.
-    pub pause: Option<lifecycle::pause::Pause>,
     /// Why a block of the config file that names it cannot take effect, and the fix.
     pub conflict: Option<String>,
     /// The resources that remain after removal from the config file, if any.
@@ -126,6 +122,11 @@ impl Workspace {
     /// Why no plan and no apply may start in it, and the fix. Unlike a lock, a hold cannot be released by a user.
     pub fn hold_reason(&self) -> Option<&str> {
         self.conflict.as_deref()
+    }
+
+    /// The lock that binds this run. A user who has locked the workspace can still repair its state.
+    pub fn lock_for(&self, run: &Run) -> Option<&Lock> {
+        self.lock.as_ref().filter(|lock| !(run.options.state_edit.is_some() && lock.by == run.created_by))
     }
 
     /// Whether it can be deleted, because no block of the config file defines it.
@@ -224,7 +225,7 @@ pub struct WorkspaceFilter {
     pub names: Vec<NamePattern>,
     /// Matches workspaces whose current run is in any of these states.
     pub states: Option<Vec<State>>,
-    /// The workspaces whose next run is held by a failure in another workspace. They need attention.
+    /// The workspaces that need attention, whatever the state of their run.
     pub held: Vec<WorkspaceId>,
     /// Together with `states`: whether the workspaces in `held` always match, or never do.
     pub matches_held: Option<bool>,
@@ -239,7 +240,7 @@ pub enum WorkspaceOrder {
     CurrentRunCreatedAt,
     /// By the last change of the workspace or of its current run.
     LatestChange,
-    /// Runs that await a user first, then runs in progress, each with the most recent change first.
+    /// Workspaces that await a user first, then runs in progress, each with the most recent change first.
     Attention,
     /// By the current plan's destroy, change and add counts, in that order. Workspaces without a plan sort lowest.
     Plan,

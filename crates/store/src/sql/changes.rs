@@ -7,7 +7,7 @@ use super::read::Record;
 use super::visibility::push_readable;
 use super::{all, readable, runs};
 use crate::Error;
-use crate::db::{Db, Statement};
+use crate::db::{Db, Statement, query};
 use crate::record::{ChangeOutline, PageRequest, Run, Visibility};
 
 fn select(columns: &str, id: ChangeId, visible: &Visibility) -> Statement {
@@ -30,6 +30,16 @@ pub(crate) async fn current_runs(db: &mut Db, id: ChangeId, visible: &Visibility
 
 pub(crate) async fn all_runs(db: &mut Db, id: ChangeId, visible: &Visibility) -> Result<Vec<Run>, Error> {
     Ok(readable(&select("r.*", id, visible).fetch_all(db).await?, runs::read))
+}
+
+/// The runs that undo a part of the change, oldest first.
+pub(crate) async fn undos(db: &mut Db, id: ChangeId) -> Result<Vec<Run>, Error> {
+    // The first condition is that of an index.
+    let select =
+        query(r#"SELECT * FROM runs WHERE options LIKE '%"undoes":{%' AND options LIKE $1 ORDER BY seq"#);
+    let mut runs = readable(&select.bind(format!("%{id}%")).fetch_all(db).await?, runs::read);
+    runs.retain(|run| run.options.undoes.as_ref().is_some_and(|undone| undone.change == Some(id)));
+    Ok(runs)
 }
 
 pub(crate) async fn outline(

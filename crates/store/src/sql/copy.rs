@@ -7,7 +7,7 @@ use crate::Error;
 use crate::db::{Db, Row, Statement, Value, query};
 
 /// The tables to copy, in foreign key order.
-const TABLES: [&str; 26] = [
+const TABLES: [&str; 27] = [
     "workspaces",
     "objects",
     "workspace_access",
@@ -34,6 +34,7 @@ const TABLES: [&str; 26] = [
     "archive_parts",
     "resource_changes",
     "upgrades_due",
+    "flags",
 ];
 
 /// The tables with an auto-incrementing `seq`.

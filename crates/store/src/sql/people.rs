@@ -25,7 +25,7 @@ const NAME_COLUMNS: [(&str, &str); 10] = [
     ("state_versions", "created_by"),
     ("state_uploads", "created_by"),
     ("workspaces", "locked_by"),
-    ("workspaces", "paused_by"),
+    ("flags", "by_user"),
     ("tokens", "created_by"),
 ];
 
@@ -129,7 +129,7 @@ async fn relabel_runs(db: &mut Db, name: &str, label: &str) -> Result<(), Error>
         let Some(last) = rows.last() else { break };
         after = super::read::Record::new(last)?.get("seq")?;
         for mut run in readable(&rows, runs::read) {
-            run.plan.iter_mut().for_each(|plan| plan.approvals.relabel(name, label));
+            run.plan.iter_mut().for_each(|plan| plan.relabel(name, label));
             run.cancel
                 .iter_mut()
                 .filter(|cancel| cancel.by == name)

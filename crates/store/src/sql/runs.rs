@@ -15,6 +15,12 @@ use crate::Error;
 use crate::db::{Db, Row, Statement, query};
 use crate::record::{Operation, Page, PageRequest, PolicyCheckRecord, Run, RunFilter, Slice, Waiting, entry};
 
+/// Selects the unfinished runs for [`read_entry`].
+const ENTRIES: &str = r#"SELECT seq, id, workspace, state, facts, configuration_version, change_id, created_by,
+    CAST(CASE WHEN options LIKE '%"state-edit":{%' THEN 1 ELSE 0 END AS BIGINT) AS is_repair FROM runs WHERE final = 0"#;
+/// A repair of the state goes ahead of the runs that would plan with the wrong one.
+const IN_QUEUE_ORDER: &str = " ORDER BY is_repair DESC, seq";
+
 pub(super) fn read(row: &Row) -> Result<Run, Error> {
     let record = Record::new(row)?;
     Ok(Run {
@@ -69,7 +75,7 @@ fn read_entry(row: &Row) -> Result<queue::Entry, Error> {
     let fetched = record.get::<Option<&str>>("configuration_version")?.is_some();
     let change = record.parse_some("change_id").unwrap_or_default();
     let lane = Lane::of(change, record.get("created_by").unwrap_or_default(), facts.priority);
-    Ok(entry(record.parse("id")?, record.parse("state")?, facts, fetched, lane))
+    Ok(entry(record.parse("id")?, record.parse("state")?, facts, fetched, record.get("is_repair")?, lane))
 }
 
 pub(crate) async fn by_id(db: &mut Db, id: RunId) -> Result<Run, Error> {
@@ -78,13 +84,10 @@ pub(crate) async fn by_id(db: &mut Db, id: RunId) -> Result<Run, Error> {
 }
 
 pub(crate) async fn queue(db: &mut Db, workspace: WorkspaceId) -> Result<Vec<queue::Entry>, Error> {
-    let rows = query(
-        "SELECT id, state, facts, configuration_version, change_id, created_by \
-         FROM runs WHERE workspace = $1 AND final = 0 ORDER BY seq",
-    )
-    .bind(workspace.to_string())
-    .fetch_all(db)
-    .await?;
+    let rows = Statement::new(format!("{ENTRIES} AND workspace = $1{IN_QUEUE_ORDER}"))
+        .bind(workspace.to_string())
+        .fetch_all(db)
+        .await?;
     all(&rows, read_entry)
 }
 
@@ -112,14 +115,11 @@ pub(crate) async fn unfinished_in(db: &mut Db, workspaces: &[WorkspaceId]) -> Re
 
 /// Returns the queue entries of the unfinished runs of these workspaces, or of all.
 pub(crate) async fn waiting(db: &mut Db, workspaces: Option<&[WorkspaceId]>) -> Result<Vec<Waiting>, Error> {
-    let mut select = Statement::new(
-        "SELECT seq, id, workspace, state, facts, configuration_version, change_id, created_by \
-         FROM runs WHERE final = 0",
-    );
+    let mut select = Statement::new(ENTRIES);
     if let Some(workspaces) = workspaces {
         push_in(select.push(" AND workspace"), workspaces);
     }
-    let rows = select.push(" ORDER BY seq").fetch_all(db).await?;
+    let rows = select.push(IN_QUEUE_ORDER).fetch_all(db).await?;
     Ok(readable(&rows, |row| {
         let record = Record::new(row)?;
         Ok(Waiting {

@@ -21,12 +21,11 @@ const SELECT_ACCESS: &str = "SELECT workspace AS id, team, level FROM workspace_
 /// Starts a `SELECT` of workspaces, aliased `w`, without their team access.
 fn select(now: Timestamp) -> Statement {
     let mut select = Statement::new(
-        "SELECT w.id, w.organization, w.project, w.name, w.origin, w.locked_by, w.lock_reason, w.locked_at, w.state_keeper, w.created_at, w.updated_at, w.removed_at, w.restored_at, \
+        "SELECT w.id, w.organization, w.project, w.name, w.origin, w.locked_by, w.lock_reason, w.locked_at, w.state_keeper, w.created_at, w.updated_at, w.removed_at, \
          w.conflict, CASE WHEN w.removed_at IS NOT NULL THEN w.resources END AS orphaned, \
          (SELECT s.id FROM state_versions s WHERE s.workspace = w.id ORDER BY s.seq DESC LIMIT 1) \
          AS current_state_version, ",
     );
-    select.push(super::pauses::COLUMNS).push(", ");
     push_access_is_active(&mut select, "w", now);
     select.push(" AS access_stands FROM workspaces w");
     select
@@ -52,8 +51,6 @@ fn read(row: &Row) -> Result<(Workspace, bool), Error> {
         created_at: record.parse("created_at")?,
         updated_at: record.parse("updated_at")?,
         removed_at: record.parse_some("removed_at")?,
-        restored_at: record.parse_some("restored_at")?,
-        pause: super::pauses::read(&record)?,
         conflict: record.get("conflict")?,
         orphaned: record.json_some("orphaned")?,
     };
@@ -104,12 +101,6 @@ pub(crate) async fn held_or_orphaned(db: &mut Db) -> Result<Vec<Workspace>, Erro
     select
         .push(" WHERE w.resources_stamp IS NOT NULL AND (w.conflict IS NOT NULL OR w.resources IS NOT NULL)");
     select.push(" ORDER BY w.name");
-    fetch(db, select).await
-}
-
-pub(crate) async fn paused(db: &mut Db) -> Result<Vec<Workspace>, Error> {
-    let mut select = select(Timestamp::now());
-    select.push(" WHERE w.paused_by IS NOT NULL AND w.removed_at IS NULL ORDER BY w.name");
     fetch(db, select).await
 }
 
@@ -394,27 +385,10 @@ pub(crate) async fn removed_with_source(
     query(select).bind(id.to_string()).bind(source).optional(db).await
 }
 
-/// Marks every workspace as restored from a backup.
-pub(crate) async fn set_restored(db: &mut Db, at: Timestamp) -> Result<(), Error> {
-    query("UPDATE workspaces SET restored_at = $1").bind(time(at)).execute(db).await?;
-    Ok(())
-}
-
-/// Marks one workspace as restored.
-pub(crate) async fn set_one_restored(db: &mut Db, id: WorkspaceId, at: Timestamp) -> Result<(), Error> {
-    query("UPDATE workspaces SET restored_at = $1 WHERE id = $2")
-        .bind(time(at))
-        .bind(id.to_string())
-        .execute(db)
-        .await?;
-    Ok(())
-}
-
-/// Clears the workspace's restore marker.
-pub(crate) async fn clear_restored(db: &mut Db, id: WorkspaceId) -> Result<(), Error> {
-    let update = "UPDATE workspaces SET restored_at = NULL WHERE id = $1 AND restored_at IS NOT NULL";
-    query(update).bind(id.to_string()).execute(db).await?;
-    Ok(())
+/// The ID of every workspace, even if it is removed or damaged.
+pub(crate) async fn ids(db: &mut Db) -> Result<Vec<WorkspaceId>, Error> {
+    let ids: Vec<String> = query("SELECT id FROM workspaces").all(db).await?;
+    Ok(ids.iter().filter_map(|id| id.parse().ok()).collect())
 }
 
 /// Recomputes the current run: the run that holds the workspace, else the first queued run, else the newest finished

@@ -36,6 +36,19 @@ impl Records {
         sql::all_runs(&mut self.reader().await?, id, visible).await
     }
 
+    /// The first run that undoes a part of the change, unless users have stopped the undo everywhere before it began to apply.
+    pub async fn undo_of_change(&self, id: ChangeId) -> Result<Option<Run>, Error> {
+        let undos = sql::undos(&mut self.reader().await?, id).await?;
+        let is_replaced =
+            |run: &Run| undos.iter().any(|later| later.workspace == run.workspace && later.seq > run.seq);
+        for run in undos.iter().filter(|run| run.has_launched_apply() || !is_replaced(run)) {
+            if !run.was_dropped() || self.was_dropped_by_daemon(run).await? {
+                return Ok(Some(run.clone()));
+            }
+        }
+        Ok(None)
+    }
+
     /// A change and its current runs.
     pub async fn change_with_runs(
         &self,

@@ -2,9 +2,10 @@
 
 use std::collections::HashMap;
 
-use lifecycle::baseline::{ApplyEffect, Baseline, Basis, Hazard};
+use lifecycle::baseline::{ApplyEffect, Baseline, Basis};
 use lifecycle::consent::Decision;
 use lifecycle::controls::Controls;
+use lifecycle::flag::{Flag, Kind, Success};
 use lifecycle::gate::{self, Approval, Denied, Permit};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use lifecycle::{ApplyOutcome, Event, Rule, State, inputs};
@@ -13,7 +14,7 @@ use super::{Change, Records, Store};
 use crate::consent_inputs::Lapses;
 use crate::db::Db;
 use crate::record::{Actor, Lock, PlanSummary, Run, RunEvent, RunUpdate, Tracked};
-use crate::{Error, Standing, sql};
+use crate::{Error, Standing, flagging, sql};
 
 impl Records {
     /// Returns the baseline that the workspace's earlier runs established.
@@ -85,14 +86,11 @@ impl Store {
             Box::pin(async move {
                 let id = sql::repair::workspace_of(tx.sql(), run).await?;
                 let mut baseline = sql::baselines::of(tx.sql(), id).await?;
-                baseline.record_apply(
-                    run,
-                    None,
-                    &ApplyEffect::default(),
-                    started_runs(tx.sql(), id, run).await?,
-                );
+                baseline.record_apply(None, &ApplyEffect::default(), started_runs(tx.sql(), id, run).await?);
                 baseline.rollout.outputs_changed_at = Some(lock.at);
                 sql::baselines::set(tx.sql(), id, &baseline).await?;
+                let flag = Flag { run: Some(run), ..Flag::new(Kind::IncompleteApply, &lock.by, lock.at) };
+                sql::flags::raise(tx.sql(), id, flag).await?;
                 if sql::workspaces::by_id(tx.sql(), id).await?.lock.is_none_or(|held| held.by == Lock::DAEMON)
                 {
                     sql::workspaces::set_lock(tx.sql(), id, Some(&lock), lock.at).await?;
@@ -137,6 +135,7 @@ pub(super) async fn check(
             run: run.id,
             state: run.planned_on(state),
             basis: run.basis(),
+            planned: &run.planned(run.basis()),
             changed_input,
             approval,
             approvals: run.approvals(),
@@ -144,8 +143,8 @@ pub(super) async fn check(
         gate::Workspace {
             state,
             baseline: &sql::baselines::of(db, run.workspace).await?,
-            lock: workspace.lock.as_ref().map(|lock| lock.reason.as_str()),
-            is_restored: workspace.restored_at.is_some(),
+            lock: workspace.lock_for(run).map(|lock| lock.reason.as_str()),
+            flags: &sql::flags::of(db, run.workspace).await?,
             controls,
         },
     ))
@@ -173,25 +172,16 @@ pub(super) async fn update_baseline(
     if let Some(basis) = run.basis().filter(|basis| effect.is_some() || basis.state.has_resources) {
         baseline.initialize(basis);
     }
-    if is_accepted(run, rule) && !baseline.outdated_runs.contains(&run.id) {
-        match rule {
-            Rule::PlanEmpty => baseline.accept_empty(run.basis()),
-            _ => baseline.accept(run.basis()),
-        }
-        sql::workspaces::clear_restored(db, run.workspace).await?;
-    } else if effect.is_some() {
-        baseline.record_partial(run.id, run.basis());
+    match flagging::success(run, rule, &baseline) {
+        Some(Success::NoChanges) => baseline.accept_empty(run.basis()),
+        Some(Success::Applied) => baseline.accept(run.basis()),
+        None => {}
     }
     baseline.has_accepted_plan |= is_empty_preview(run);
     if let Some(effect) = effect {
         let has_succeeded = happened.event == Event::ApplyEnded(ApplyOutcome::Succeeded);
         if run.options.state_edit.is_some() {
             baseline.rollout.last_repair = Some(run.id);
-            // The engine writes an edit at once, so one that has reported a failure has changed nothing.
-            let loses_addresses = |plan: &PlanSummary| plan.counts().forgets + plan.counts().moves > 0;
-            if (has_succeeded || !effect.is_complete) && run.plan.as_ref().is_some_and(loses_addresses) {
-                baseline.open_hazard.get_or_insert(Hazard::StateEdited(run.id));
-            }
         } else {
             (baseline.rollout.last_apply, baseline.rollout.last_repair) = (Some(run.id), None);
         }
@@ -203,7 +193,7 @@ pub(super) async fn update_baseline(
         if has_succeeded && !run.facts.destroy && (run.has_failed_hook() || !run.is_partial()) {
             baseline.rollout.record_hooks(run.ordered(), !run.has_failed_hook());
         }
-        baseline.record_apply(run.id, run.basis(), effect, started_runs(db, run.workspace, run.id).await?);
+        baseline.record_apply(run.basis(), effect, started_runs(db, run.workspace, run.id).await?);
     }
     if baseline != before {
         sql::baselines::set(db, run.workspace, &baseline).await?;
@@ -211,17 +201,8 @@ pub(super) async fn update_baseline(
     Ok(())
 }
 
-/// Whether the transition shows that the state and the whole configuration agree.
-fn is_accepted(run: &Run, rule: Rule) -> bool {
-    let facts = run.facts;
-    // A destroy plan has no changes exactly if the state is empty. A user's own variables can also hide changes.
-    let has_no_changes =
-        rule == Rule::PlanEmpty && !facts.destroy && !facts.plan_only && facts.queued_with_apply_right;
-    !run.is_partial() && (rule == Rule::ApplySucceeded || has_no_changes)
-}
-
 /// Whether a plan-only run found that the whole configuration matches the state, as after a correct migration. That counts as the
-/// workspace's first plan, but clears no hazard.
+/// workspace's first plan, but ends no flag.
 fn is_empty_preview(run: &Run) -> bool {
     let is_merged = run.options.commit.as_ref().is_none_or(|commit| commit.pull_request().is_none());
     let is_whole = !run.facts.destroy && !run.is_partial();

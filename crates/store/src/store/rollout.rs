@@ -6,8 +6,7 @@ use lifecycle::baseline::Baseline;
 use lifecycle::branch::AppliedCode;
 use lifecycle::doubts::{Code, Setback};
 use lifecycle::id::WorkspaceId;
-use lifecycle::pause::Provenance;
-use lifecycle::revision::Arrival;
+use lifecycle::revision::{Arrival, Provenance};
 use lifecycle::rollout::Progress;
 use lifecycle::{Consent, Event, State};
 
@@ -83,7 +82,7 @@ pub(super) async fn update(tx: &mut Tx, run: &Run, happened: &RunEvent) -> Resul
     let before = sql::baselines::of(tx.sql(), run.workspace).await?;
     let mut baseline = before.clone();
     let code = if run.facts.destroy || run.is_partial() { None } else { code(tx.sql(), run).await? };
-    // A cancel that came too late pauses auto-apply, but the infrastructure has this code now.
+    // A cancel that came too late raises a flag, but the infrastructure has this code now.
     let counts = !is_rejected || run.state == State::Applied;
     if let Some(code) = code.as_ref().filter(|_| counts && accepts_code(run)) {
         baseline.verdicts.accept(&code.revision);
@@ -100,6 +99,15 @@ pub(super) async fn update(tx: &mut Tx, run: &Run, happened: &RunEvent) -> Resul
     if run.facts.destroy && run.state == State::Applied && !run.is_partial() {
         let seq = baseline.applied.as_ref().map_or(0, |applied| applied.seq);
         baseline.applied = Some(AppliedCode { revision: None, seq });
+    }
+    // The flag of an undo ends with a revert of this workspace's part alone, which says nothing about the other parts.
+    if run.has_launched_apply()
+        && run.state.is_final()
+        && run.provenance() == Provenance::Older
+        && let Some(undone) = super::flags::undone_by(tx, run).await?
+        && let Some(code) = self::code(tx.sql(), &undone).await?
+    {
+        baseline.rollout.doubts.record_failure(undone.id, undone.seq, code, Setback::Rejected);
     }
     let rollout = &mut baseline.rollout;
     match run.state {

@@ -8,14 +8,14 @@ use lifecycle::id::{RunEventId, RunId, WorkspaceId};
 use lifecycle::readiness::Stall;
 use lifecycle::{Event, Rule, State, queue};
 
-use super::{Change, Records, Store, controls, gate, rollout};
+use super::{Change, Records, Store, controls, flags, gate, rollout};
 use crate::consent_inputs::Lapses;
 use crate::record::{
     Actor, ChosenPool, Comment, JournalEntry, Launch, NewRun, Object, ObjectFilter, Page, PageRequest, Run,
-    RunEvent, RunFilter, RunUpdate, RunWrite, Slice, TrackedWrite, Waiting, Waiver,
+    RunEvent, RunFilter, RunUpdate, RunWrite, Slice, TrackedWrite, Waiting,
 };
-use crate::writer::Tx;
-use crate::{Error, RecordError, sql, transition};
+use crate::writer::{Job, Tx};
+use crate::{Error, RecordError, audit_scope, sql, transition};
 
 impl Store {
     /// Queues a run, and writes its first journal entry.
@@ -32,31 +32,7 @@ impl Store {
     /// # Errors
     /// See [`create_run`](Self::create_run).
     pub async fn create_tracked_run(&self, new: NewRun, progress: Vec<TrackedWrite>) -> Result<Run, Error> {
-        self.write(Lapses::AsFound, move |tx| {
-            Box::pin(async move {
-                let workspace = sql::workspaces::by_id(tx.sql(), new.workspace).await?;
-                if workspace.removed_at.is_some()
-                    && !(new.facts.destroy && workspace.origin == crate::Origin::ConfigFile)
-                {
-                    return Err(Error::WorkspaceRemoved(workspace.name));
-                }
-                if let Some(configuration) = new.configuration_version
-                    && sql::configurations::by_id(tx.sql(), configuration).await?.workspace != workspace.id
-                {
-                    return Err(Error::Refused(format!("{configuration} belongs to another workspace")));
-                }
-                let run = sql::runs::insert(tx.sql(), &transition::queued(new)).await?;
-                tx.involves(run.id);
-                super::tracked::write(tx, &progress).await?;
-                let by = Actor::User(run.created_by.clone());
-                sql::journal::insert(tx.sql(), &run, by, None, None, None).await?;
-                sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;
-                tx.invalidate_only(run.workspace);
-                tx.changed(Change::Run { workspace: run.workspace, run: run.id });
-                Ok(run)
-            })
-        })
-        .await
+        self.write(Lapses::AsFound, move |tx| Box::pin(create(tx, new, progress))).await
     }
 
     /// Records a run event. [`lifecycle::step`](fn@lifecycle::step) computes the new state inside the transaction, so
@@ -90,12 +66,10 @@ impl Store {
             Box::pin(async move {
                 let mut runs = Vec::with_capacity(writes.len());
                 for write in writes {
-                    runs.push(match write {
-                        RunWrite::Event { decided_in, happened } => record(tx, decided_in, *happened).await?,
-                        RunWrite::Record { run, decided_in, changes, notes } => {
-                            controls::change_record(tx, run, decided_in, &changes, &notes).await?
-                        }
-                    });
+                    runs.push(make(tx, write).await?);
+                }
+                if runs.iter().any(|run| run.workspace != runs[0].workspace) {
+                    tx.invalidate_all();
                 }
                 Ok(runs)
             })
@@ -162,6 +136,47 @@ impl Store {
     }
 }
 
+async fn create(tx: &mut Tx, new: NewRun, progress: Vec<TrackedWrite>) -> Result<Run, Error> {
+    let workspace = sql::workspaces::by_id(tx.sql(), new.workspace).await?;
+    if workspace.removed_at.is_some() && !(new.facts.destroy && workspace.origin == crate::Origin::ConfigFile)
+    {
+        return Err(Error::WorkspaceRemoved(workspace.name));
+    }
+    if let Some(configuration) = new.configuration_version
+        && sql::configurations::by_id(tx.sql(), configuration).await?.workspace != workspace.id
+    {
+        return Err(Error::Refused(format!("{configuration} belongs to another workspace")));
+    }
+    let run = sql::runs::insert(tx.sql(), &transition::queued(new)).await?;
+    tx.involves(run.id);
+    super::tracked::write(tx, &progress).await?;
+    let by = Actor::User(run.created_by.clone());
+    sql::journal::insert(tx.sql(), &run, by, None, None, None).await?;
+    sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;
+    flags::raise_for_new_run(tx, &run).await?;
+    tx.invalidate_only(run.workspace);
+    tx.changed(Change::Run { workspace: run.workspace, run: run.id });
+    Ok(run)
+}
+
+fn make(tx: &mut Tx, write: RunWrite) -> Job<'_, Result<Run, RecordError>> {
+    Box::pin(async move {
+        Ok(match write {
+            RunWrite::Event { decided_in, happened } => record(tx, decided_in, *happened).await?,
+            RunWrite::Record { run, decided_in, changes, notes } => {
+                controls::change_record(tx, run, decided_in, &changes, &notes).await?
+            }
+            RunWrite::Create(new, progress) => create(tx, *new, progress).await?,
+            RunWrite::Refusal { run, intent, by, at } => flags::refuse(tx, run, intent, &by, at).await?,
+            RunWrite::Audited(event, write) => {
+                let run = make(tx, *write).await?;
+                audit_scope::store_for_part(tx, *event).await?;
+                run
+            }
+        })
+    })
+}
+
 /// Launches a stage within a write.
 pub(super) async fn launch(tx: &mut Tx, checked: Launch) -> Result<Run, RecordError> {
     let Launch { run, checked_at, auto_apply, controls, why, at } = checked;
@@ -216,7 +231,7 @@ async fn change(
     }
     if rule == Rule::Started {
         let entries = sql::runs::queue(tx.sql(), run.workspace).await?;
-        let locked = sql::workspaces::by_id(tx.sql(), run.workspace).await?.lock.is_some();
+        let locked = sql::workspaces::by_id(tx.sql(), run.workspace).await?.lock_for(&run).is_some();
         if !queue::startable(&entries, locked).contains(&run.id) {
             return Err(RecordError::NotNextInQueue(run.id));
         }
@@ -240,9 +255,9 @@ async fn change(
     if happened.update != RunUpdate::default() {
         sql::blob_refs::refresh(tx.sql(), sql::blob_refs::Holder::Run, run.id.to_string()).await?;
     }
+    Box::pin(flags::update(tx, &run, rule, &happened)).await?;
     gate::update_baseline(tx.sql(), &run, rule, &happened).await?;
     rollout::update(tx, &run, &happened).await?;
-    super::pauses::update(tx, &run, &happened).await?;
     // No other transition changes the workspace's current run.
     if matches!(rule, Rule::Started | Rule::SavedPlanConfirmed) || run.state.is_final() {
         sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;
@@ -306,18 +321,6 @@ impl Records {
             Err(Error::NotFound(_)) => Ok(false),
             Err(error) => Err(error),
         }
-    }
-
-    /// Whether a user has lifted this requirement for the run.
-    pub async fn has_waiver(&self, run: RunId, waiver: Waiver) -> Result<bool, Error> {
-        Ok(!self.waived(&[run], waiver).await?.is_empty())
-    }
-
-    /// Which of these runs have the waiver.
-    pub async fn waived(&self, runs: &[RunId], waiver: Waiver) -> Result<Vec<RunId>, Error> {
-        let comments = self.comments_of(runs).await?;
-        let waivers = comments.iter().filter(|comment| comment.data.waiver == Some(waiver));
-        Ok(waivers.filter_map(|comment| comment.parent.parse().ok()).collect())
     }
 
     /// The comments and notes in the timelines of these runs.

@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use jiff::SignedDuration;
+use lifecycle::flag::{Flag, Kind};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use lifecycle::queue;
 use review::Json;
@@ -206,8 +207,12 @@ async fn push(
     }
     let mut baseline = sql::baselines::of(tx.sql(), new.workspace).await?;
     // A forced state, such as a rollback, can have the same addresses for objects that were since replaced.
-    if before.is_some() && (force || before != preserved.resources) {
-        baseline.record_replaced_state(version.id);
+    let kind = if force || before != preserved.resources { Kind::StateReplaced } else { Kind::StatePushed };
+    // The first plan of a migrated workspace has its own rule.
+    if before.is_some() {
+        let flag =
+            Flag { subject: version.id.to_string(), ..Flag::new(kind, &new.created_by, new.created_at) };
+        sql::flags::raise(tx.sql(), new.workspace, flag).await?;
     }
     if before.is_none() || before != preserved.outputs {
         baseline.rollout.outputs_changed_at = Some(new.created_at);

@@ -188,27 +188,6 @@ impl Store {
         .await
     }
 
-    /// Sets [`Workspace::restored_at`] on every workspace.
-    pub async fn set_restored(&self, at: Timestamp) -> Result<(), Error> {
-        self.write(Lapses::Nowhere, move |tx| {
-            Box::pin(async move { sql::workspaces::set_restored(tx.sql(), at).await })
-        })
-        .await
-    }
-
-    /// Sets [`Workspace::restored_at`] on some workspaces.
-    pub async fn set_some_restored(&self, ids: Vec<WorkspaceId>, at: Timestamp) -> Result<(), Error> {
-        self.write(Lapses::Nowhere, move |tx| {
-            Box::pin(async move {
-                for id in ids {
-                    sql::workspaces::set_one_restored(tx.sql(), id, at).await?;
-                }
-                Ok(())
-            })
-        })
-        .await
-    }
-
     /// Records where the workspace's state is stored.
     pub async fn set_state_storage(&self, id: WorkspaceId, storage: StateStorage) -> Result<(), Error> {
         self.write(Lapses::Nowhere, move |tx| {

@@ -4,6 +4,7 @@
 //! writes. The store takes the steps that need only its rows whenever it opens. `engine::upgrade` takes those that need a run's
 //! files or the config file.
 
+mod plan_hazards;
 mod run_facts;
 mod run_plans;
 
@@ -24,10 +25,13 @@ pub enum UpgradeStep {
     RunVariables = 3,
     /// Records the source of each workspace that has resources.
     Baselines = 4,
+    /// Turns the hazard that a plan was made under into a flag.
+    PlanHazards = 5,
 }
 
 /// Until these are done, runs may be unreadable.
-pub(crate) const OF_ROWS: [UpgradeStep; 2] = [UpgradeStep::RunFacts, UpgradeStep::RunPlans];
+pub(crate) const OF_ROWS: [UpgradeStep; 3] =
+    [UpgradeStep::RunFacts, UpgradeStep::RunPlans, UpgradeStep::PlanHazards];
 
 /// How many rows one statement examines, because PostgreSQL must answer in time even if none of them matches.
 const BATCH: usize = 500;
@@ -54,7 +58,9 @@ pub(crate) async fn are_rows_current(db: &mut Db) -> Result<bool, Error> {
 /// Takes the steps of [`OF_ROWS`] that are due. Requires an open transaction.
 pub(crate) async fn convert_rows(db: &mut Db) -> Result<(), Error> {
     permit_rewrites(db, true).await?;
-    for (step, rewrite) in OF_ROWS.into_iter().zip([run_facts::REWRITE, run_plans::REWRITE]) {
+    for (step, rewrite) in
+        OF_ROWS.into_iter().zip([run_facts::REWRITE, run_plans::REWRITE, plan_hazards::REWRITE])
+    {
         if is_due(db, step).await? {
             rewrite.apply(db).await?;
             finish(db, step).await?;

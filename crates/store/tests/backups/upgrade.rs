@@ -41,7 +41,8 @@ impl Old {
         Migrator::with_migrations(old.collect()).run(&mut db).await.unwrap();
         db.execute(AssertSqlSafe(format!("ATTACH '{}' AS current", current.display()))).await.unwrap();
         let tables = "SELECT t.name, group_concat(c.name) FROM main.sqlite_master t, pragma_table_info(t.name, 'main') c \
-            WHERE t.type = 'table' AND t.name NOT IN ('_sqlx_migrations', 'sqlite_sequence') GROUP BY t.name";
+            WHERE t.type = 'table' AND t.name NOT IN ('_sqlx_migrations', 'sqlite_sequence') \
+            AND c.name IN (SELECT name FROM pragma_table_info(t.name, 'current')) GROUP BY t.name";
         for (table, columns) in
             sqlx::query_as::<_, (String, String)>(tables).fetch_all(&mut db).await.unwrap()
         {

@@ -224,8 +224,8 @@ impl Refused {
                     Mistake::UnknownCommand(word) => format!("{} is not a command here.", code(word)),
                     Mistake::UnknownOption(word) => format!("There is no option {}; name workspaces without one.", code(word)),
                     Mistake::Token => "`--shown` needs one token.".to_owned(),
-                    Mistake::SeveralLines => "A comment can have one command, on one line.".to_owned(),
-                    Mistake::NotFirst => "A command counts only as the first line of a comment.".to_owned(),
+                    Mistake::MoreText => "A command counts only if it is the whole comment, because other text may restrict it.".to_owned(),
+                    Mistake::NotFirst => "A command counts only if it is the whole comment.".to_owned(),
                 };
                 format!("{problem} Write a new comment:\n\n{HELP}")
             }

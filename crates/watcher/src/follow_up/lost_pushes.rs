@@ -17,7 +17,7 @@ pub(super) async fn queue_again(context: &WatcherPort, workspace: &Workspace) ->
     let store = context.store();
     let registry = context.repositories().registry().await?;
     let runs_on_push = registry.watch_of(workspace.id).is_some_and(|(_, watch)| watch.push != OnPush::Never);
-    if !runs_on_push || workspace.pause.is_some() {
+    if !runs_on_push || store.flags_of(workspace.id).await?.iter().any(|flag| flag.kind.is_refusal()) {
         return Ok(());
     }
     let Some((_, _, baseline, Some(cursor))) = store.baselines_with::<Cursor>(&[workspace.id]).await?.pop()
@@ -34,23 +34,15 @@ pub(super) async fn queue_again(context: &WatcherPort, workspace: &Workspace) ->
         Some(Vec::from_iter(Operation::ALL.into_iter().filter(|one| *one != Operation::PlanOnly)));
     let filter = RunFilter { workspace: Some(workspace.id), operations, ..RunFilter::default() };
     let newest = store.newest_runs(&filter, PageRequest::first(MAX_SEARCHED)).await?.items;
-    let Some((lost, later)) = lost_run(&newest, &revision) else { return Ok(()) };
-    let mut request = RunRequest::replacing(lost, &format!("commit {revision:.10} is not applied yet"));
-    // The branch would undo a hotfix that it does not have.
-    let is_hotfix = |run: &Run| {
-        run.has_launched_apply()
-            && (run.pinned_key() != Some(&revision) || !run.options.variable_names.is_empty())
-    };
-    if later.iter().any(is_hotfix) {
-        request.auto_apply = Some(false);
-    }
+    let Some(lost) = lost_run(&newest, &revision) else { return Ok(()) };
+    let request = RunRequest::replacing(lost, &format!("commit {revision:.10} is not applied yet"));
     queue_or_warn(context, lost, workspace, &request).await
 }
 
-/// The daemon's run of this revision and the runs after it, unless some run has had a result with that code, or has destroyed
+/// The daemon's run of this revision, unless some run has had a result with that code, or has destroyed
 /// everything since. `runs` are newest first.
-fn lost_run<'r>(runs: &'r [Run], revision: &str) -> Option<(&'r Run, &'r [Run])> {
-    for (index, run) in runs.iter().enumerate() {
+fn lost_run<'r>(runs: &'r [Run], revision: &str) -> Option<&'r Run> {
+    for run in runs {
         let is_of_branch =
             run.pinned_key() == Some(revision) && run.stands_for_source() && !run.facts.destroy;
         let has_result = !run.was_dropped() && !run.entry().bypasses_queue;
@@ -58,7 +50,7 @@ fn lost_run<'r>(runs: &'r [Run], revision: &str) -> Option<(&'r Run, &'r [Run])>
             return None;
         }
         if is_of_branch && run.facts.cause.is_automatic() {
-            return Some((run, &runs[..index]));
+            return Some(run);
         }
     }
     None

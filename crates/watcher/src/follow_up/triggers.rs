@@ -46,18 +46,26 @@ pub(super) async fn fire(
         None => None,
     };
     for target in targets {
-        let adapted = undos.as_ref().map(|runs| after_undo(request.clone(), &target, runs));
+        let adapted = match &undos {
+            Some(runs) => {
+                let flags = context.store().flags_of(target.id).await?;
+                let refused = flags.iter().filter(|flag| flag.kind.is_refusal()).map(|flag| flag.seq).max();
+                Some(after_undo(request.clone(), &target, refused, runs))
+            }
+            None => None,
+        };
         queue_or_warn(context, run, &target, adapted.as_ref().unwrap_or(&request)).await?;
     }
     Ok(())
 }
 
-/// Adapts a run that an undo triggers, so that the undo's review never has the code that it takes back. `runs` are the undo's.
-fn after_undo(mut request: RunRequest, target: &Workspace, runs: &[Run]) -> RunRequest {
+/// Adapts a run that an undo triggers, so that the undo's review never has the code that it takes back. `runs` are the undo's,
+/// and `refused` is the sequence number of the target's newest stop or undo.
+fn after_undo(mut request: RunRequest, target: &Workspace, refused: Option<i64>, runs: &[Run]) -> RunRequest {
     let own = runs.iter().filter(|run| run.workspace == target.id && run.options.undoes.is_some());
-    match (own.max_by_key(|run| run.seq), &target.pause) {
-        (Some(undo), Some(pause))
-            if pause.seq <= undo.seq && matches!(undo.state, State::Applied | State::NoChanges) =>
+    match (own.max_by_key(|run| run.seq), refused) {
+        (Some(undo), Some(refused))
+            if refused <= undo.seq && matches!(undo.state, State::Applied | State::NoChanges) =>
         {
             request.with_code_of_undo(undo)
         }

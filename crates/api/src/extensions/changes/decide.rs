@@ -1,4 +1,4 @@
-//! Confirms, discards, cancels or retries a selection. Each run has its own transaction and audit entry.
+//! Confirms, discards, cancels or retries a selection. Each run has its own audit entry.
 
 use engine::{DECIDED_AT_ONCE, Refusal, Selected};
 use futures::{FutureExt as _, StreamExt as _};
@@ -15,8 +15,6 @@ pub(super) enum Verb {
     Confirm,
     Discard,
     Cancel,
-    /// Like `Cancel`, but an apply that has started is left to finish.
-    Stop,
 }
 
 pub(super) async fn selected(
@@ -29,7 +27,7 @@ pub(super) async fn selected(
 }
 
 /// Returns the results in the order of `runs`.
-pub(super) async fn all(
+async fn all(
     on: &InChange,
     runs: &[SelectedRun],
     verb: Verb,
@@ -57,7 +55,7 @@ pub(super) async fn all(
     Ok(results.into_iter().map(|(_, result)| result).collect())
 }
 
-/// Queues the retries one after the other, because a run waits for those that were queued before it upstream.
+/// Queues the retries in the order given, because a run waits for those that were queued before it upstream.
 pub(super) async fn retry(
     on: InChange,
     request: AuthorizedRequest<ChangeDecision>,
@@ -67,19 +65,20 @@ pub(super) async fn retry(
         return Err(ApiError::invalid(vec![Fault::at("/comment", "a retry takes no comment")]));
     }
     let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
-    let mut results = Vec::new();
-    for selected in request.body.runs {
-        let retried = async {
-            let run = member(&on, &selected).await?;
-            let event = audit_event(&on, "/api/v2/runs", "/api/v2/runs".to_owned(), None);
-            store::audited(event, Box::pin(engine.retry_in_change(user, run.id))).await.0
-        };
-        results.push(match Box::pin(retried).await {
-            Ok(run) => RetryResult { id: selected.id, queued: Some(run.id.to_string()), error: None },
-            Err(refusal) => RetryResult { id: selected.id, queued: None, error: Some(message(&on, refusal)) },
-        });
+    let mut members = Vec::new();
+    for selected in &request.body.runs {
+        members.push(member(&on, selected).await.map(|run| run.id));
     }
-    Ok(Plain(results))
+    let ids = Vec::from_iter(members.iter().flatten().copied());
+    let event = audit_event(&on, "/api/v2/runs", "/api/v2/runs".to_owned(), None);
+    let mut queued = Box::pin(engine.retry_together(user, &ids, &event)).await?.into_iter();
+    let result = |(selected, member): (SelectedRun, Result<RunId, Refusal>)| {
+        Some(match member.map_or_else(|refusal| Some(Err(refusal)), |_| queued.next())? {
+            Ok(run) => RetryResult { id: selected.id, queued: Some(run.to_string()), error: None },
+            Err(refusal) => RetryResult { id: selected.id, queued: None, error: Some(message(&on, refusal)) },
+        })
+    };
+    Ok(Plain(request.body.runs.into_iter().zip(members).filter_map(result).collect()))
 }
 
 fn check_size(decision: &ChangeDecision) -> Result<()> {
@@ -134,6 +133,12 @@ pub(super) fn audit_event(on: &InChange, route: &str, target: String, run: Optio
     }
 }
 
+/// The entry for an action that a single run has a route for.
+pub(super) fn audit_action(on: &InChange, run: RunId, action: &str) -> AuditEvent {
+    let route = format!("/api/v2/runs/{{run}}/actions/{action}");
+    audit_event(on, &route, format!("/api/v2/runs/{run}/actions/{action}"), Some(run))
+}
+
 async fn decide(
     on: &InChange,
     selected: &SelectedRun,
@@ -144,11 +149,10 @@ async fn decide(
     let Run { id, state, .. } = member(on, selected).await?;
     let action = match verb {
         Verb::Confirm => "apply",
-        Verb::Cancel | Verb::Stop if state.execution().is_some() => "cancel",
-        Verb::Discard | Verb::Cancel | Verb::Stop => "discard",
+        Verb::Cancel if state.execution().is_some() => "cancel",
+        Verb::Discard | Verb::Cancel => "discard",
     };
-    let route = format!("/api/v2/runs/{{run}}/actions/{action}");
-    let event = audit_event(on, &route, format!("/api/v2/runs/{id}/actions/{action}"), Some(id));
+    let event = audit_action(on, id, action);
     let decision = async {
         match verb {
             Verb::Confirm => {
@@ -156,7 +160,7 @@ async fn decide(
                 engine.confirm_selected(user, selected, comment).await.map(drop)
             }
             Verb::Discard => engine.discard_in_change(user, id, comment).await,
-            Verb::Cancel | Verb::Stop => engine.stop_in_change(user, id, verb == Verb::Cancel, comment).await,
+            Verb::Cancel => engine.stop_in_change(user, id, comment).await,
         }
     };
     store::audited(event, Box::pin(decision)).await.0

@@ -3,7 +3,8 @@
 use std::collections::HashMap;
 
 use lifecycle::id::{OrganizationId, WorkspaceId};
-use store::{ChangeOutline, Run, RunFilter, Workspace};
+use lifecycle::status::{Finding, Status};
+use store::{ChangeOutline, Run, Workspace};
 
 use crate::jsonapi::{ApiError, Result};
 use crate::operation::InChange;
@@ -54,14 +55,22 @@ pub(super) async fn of(InChange { reader, organization, id, .. }: &InChange) -> 
 
 /// The failures that the home page lists, except in workspaces that are running again.
 async fn failed(reader: &Reader, organization: OrganizationId) -> Result<Vec<Run>> {
-    let within = RunFilter { visible: reader.user.visible(organization), ..RunFilter::default() };
-    let applies = reader.unrepaired_applies(within).await?;
-    let plans = reader.failed_plans(organization).await?;
-    let mut last =
-        HashMap::<_, _>::from_iter(applies.into_iter().chain(plans).map(|run| (run.workspace, run)));
-    let current = reader.api.store().current_runs(&Vec::from_iter(last.keys().copied())).await?;
-    last.retain(|id, _| {
-        current.get(id).is_none_or(|run| run.state.is_final() || run.options.state_edit.is_some())
+    let statuses = reader.statuses(organization).await?;
+    let last_failure = |status: &Status| {
+        let of_plan = status.findings.iter().find(|finding| matches!(finding, Finding::PlanFailed(_)));
+        of_plan
+            .or_else(|| status.findings.iter().find(|finding| matches!(finding, Finding::PartlyApplied(_))))?
+            .run()
+    };
+    let store = reader.api.store();
+    let mut last = store
+        .runs_with(&Vec::from_iter(statuses.iter().filter_map(|(_, status)| last_failure(status))))
+        .await?;
+    let current = store.current_runs(&Vec::from_iter(last.values().map(|run| run.workspace))).await?;
+    last.retain(|_, failed| {
+        current
+            .get(&failed.workspace)
+            .is_none_or(|run| run.state.is_final() || run.options.state_edit.is_some())
     });
     Ok(last.into_values().collect())
 }

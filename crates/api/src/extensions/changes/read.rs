@@ -4,12 +4,13 @@ use std::collections::HashMap;
 
 use engine::ReviewStatus;
 use lifecycle::access::DAEMON;
-use lifecycle::id::OrganizationId;
+use lifecycle::id::{ChangeId, OrganizationId};
 use lifecycle::readiness::Readiness;
 use lifecycle::{State, wire as status};
 use store::{ChangeOutline, PolicyCounts, Run, Workspace};
 use wire::{
     ChangeCause, ChangeList, ChangeReview, ChangeRun, ChangeSummary, Dependency, RunState, StateCount,
+    UndoneBy,
 };
 
 use super::groups::{Wanted, group};
@@ -49,12 +50,18 @@ pub(super) async fn list(
     for change in found.items.iter().filter(|change| visible.contains_key(&change.first.workspace)) {
         // Only a waiting plan can have a label other than its state's name.
         let has_waiting_plan = change.states.iter().any(|(state, _)| state.has_waiting_plan());
-        changes.push(match has_waiting_plan || destroys_deleted_root(&change.first) {
+        let summary = match has_waiting_plan || destroys_deleted_root(&change.first) {
             true => Box::pin(summary_of_runs(&reader, id, change)).await?,
             false => summary(change, &[], []),
-        });
+        };
+        changes.push(ChangeSummary { undone: undone(&reader, change.id).await?, ..summary });
     }
     Ok(Plain(ChangeList { changes, has_more: found.more }))
+}
+
+async fn undone(reader: &Reader, change: ChangeId) -> Result<Option<UndoneBy>> {
+    let undo = reader.api.store().undo_of_change(change).await?;
+    Ok(undo.and_then(|run| Some(UndoneBy { change: run.options.change?.to_string(), by: run.created_by })))
 }
 
 /// Reads the runs of a change whose outline is not enough to summarize it.
@@ -126,7 +133,10 @@ pub(super) async fn review(on: InChange, ask: AuthorizedRequest) -> Result<Plain
     let (groups, edits) = group(&reader.api, &runs, &mut rows, &wanted).await;
     let examined = runs.iter().map(|(run, _)| run.state).zip(&readiness);
     let summary = match &outline {
-        Some(outline) => summary(outline, &runs, examined),
+        Some(outline) => {
+            let undone = undone(reader, outline.id).await?;
+            ChangeSummary { undone, ..summary(outline, &runs, examined) }
+        }
         None => summary_of_selection(&on, &runs, examined),
     };
     Ok(Plain(ChangeReview { summary, runs: rows, groups, edits, is_settled }))
@@ -226,6 +236,7 @@ fn summary<'a>(
         commit: commit.map(|commit| commit.sha.clone()).or_else(|| first.options.deleted_in.clone()),
         pull_request: link.map(pull_request),
         states: counts(states, examined),
+        undone: None,
     }
 }
 
@@ -253,6 +264,7 @@ fn summary_of_selection<'a>(
         commit: None,
         pull_request: None,
         states: counts(&Vec::from_iter(State::all().into_iter().map(count)), examined),
+        undone: None,
     }
 }
 

@@ -2,13 +2,13 @@
 
 use std::collections::{HashMap, HashSet};
 
-use engine::Refusal;
+use engine::{Refusal, UndoPart};
+use lifecycle::Event;
 use lifecycle::id::{ChangeId, WorkspaceId};
-use lifecycle::queue::is_applying;
 use store::{Run, Workspace};
-use wire::{Remedies, SelectedRun, Undo, UndoRequest, UndoStep};
+use wire::{Remedies, Undo, UndoRequest, UndoStep};
 
-use super::decide::{self, Verb};
+use super::decide;
 use super::members::{self, Members};
 use crate::jsonapi::{ApiError, Fault, Result};
 use crate::operation::{Action, AuthorizedRequest, InChange, Plain};
@@ -36,8 +36,12 @@ pub(super) async fn remedies(on: InChange, _: AuthorizedRequest) -> Result<Plain
     };
     let has_applied_code =
         |run: &&Run| run.has_launched_apply() && !run.facts.destroy && !run.options.plan.refresh_only;
+    let is_undone = match on.id {
+        Selection::Change(id) => on.reader.api.store().undo_of_change(id).await?.is_some(),
+        _ => false,
+    };
     Ok(Plain(Remedies {
-        can_retry: runs.iter().any(|run| run.was_unsuccessful() && may(run, Action::QueueRun)),
+        can_retry: !is_undone && runs.iter().any(|run| run.was_unsuccessful() && may(run, Action::QueueRun)),
         can_cancel: runs.iter().any(|run| !run.state.is_final() && may(run, Action::Cancel)),
         can_undo: runs.iter().filter(has_applied_code).any(|run| may(run, Action::QueueRun)),
     }))
@@ -50,8 +54,7 @@ pub(super) async fn preview(on: InChange, _: AuthorizedRequest) -> Result<Plain<
 pub(super) async fn queue(on: InChange, request: AuthorizedRequest<UndoRequest>) -> Result<Plain<Undo>> {
     let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
     let mut parts = Box::pin(parts(&on, request.body.workspaces.as_deref())).await?;
-    stop(&on, &mut parts).await?;
-    // A request that was interrupted, or is sent twice, continues the same undo.
+    // A request that is sent twice continues the same undo.
     let mut change = None;
     for part in parts.iter_mut().filter(|part| part.step.restores.is_some()) {
         if let Some(unfinished) = engine.unfinished_undo(&part.run).await? {
@@ -62,13 +65,24 @@ pub(super) async fn queue(on: InChange, request: AuthorizedRequest<UndoRequest>)
     let change = change.unwrap_or_else(ChangeId::generate);
     let organization = on.reader.user.authorizer.organization_name(on.organization);
     let target = ROUTE.replace("{organization}", organization).replace("{change}", &on.id.to_string());
-    for Part { run, step, .. } in
-        parts.iter_mut().filter(|part| part.step.restores.is_some() && part.step.queued.is_none())
-    {
-        let event = decide::audit_event(&on, ROUTE, target.clone(), Some(run.id));
-        match store::audited(event, Box::pin(engine.undo(user, run.id, change))).await.0 {
-            Ok(queued) => step.queued = Some(queued.id.to_string()),
-            Err(refusal) => step.error = Some(decide::message(&on, refusal)),
+    let audit = |run, stop: Option<Event>| match stop {
+        Some(event) => decide::audit_action(&on, run, event.name()),
+        None => decide::audit_event(&on, ROUTE, target.clone(), Some(run)),
+    };
+    let asked = Vec::from_iter(parts.iter().map(|Part { run, unapplied, step }| UndoPart {
+        undoes: (step.restores.is_some() && step.queued.is_none()).then_some(run.id),
+        stops: unapplied.iter().map(|other| other.id).collect(),
+    }));
+    let results = Box::pin(engine.undo(user, change, &asked, &audit)).await?;
+    for (Part { step, .. }, result) in parts.iter_mut().zip(results) {
+        if let Some(refusal) = result.unstopped {
+            step.stops = false;
+            step.error = Some(format!("the change could not be stopped here: {refusal}"));
+        }
+        match result.queued {
+            Some(Ok(run)) => step.queued = Some(run.to_string()),
+            Some(Err(refusal)) => step.error = Some(refusal.to_string()),
+            None => {}
         }
     }
     let has_runs = parts.iter().any(|part| part.step.queued.is_some());
@@ -80,23 +94,6 @@ fn document(change: Option<ChangeId>, parts: Vec<Part>) -> Undo {
         change: change.map(|change| change.to_string()),
         steps: parts.into_iter().map(|part| part.step).collect(),
     }
-}
-
-/// Otherwise the change could go on to reach further workspaces, or hold the queue ahead of its undo.
-async fn stop(on: &InChange, parts: &mut [Part]) -> Result<()> {
-    let select = |run: &Run| SelectedRun { id: run.id.to_string(), token: String::new(), explicit: false };
-    let selected = Vec::from_iter(parts.iter().flat_map(|part| part.unapplied.iter().map(select)));
-    let mut results =
-        decide::all(on, &selected, Verb::Stop, &Some("The change is undone".to_owned())).await?.into_iter();
-    for part in parts {
-        let errors =
-            Vec::from_iter(results.by_ref().take(part.unapplied.len()).filter_map(|result| result.error));
-        if let Some(error) = errors.first() {
-            (part.step.stops, part.step.error) =
-                (false, Some(format!("the change could not be stopped here: {error}")));
-        }
-    }
-    Ok(())
 }
 
 /// Downstream workspaces come first.
@@ -127,10 +124,8 @@ async fn parts(on: &InChange, names: Option<&[String]>) -> Result<Vec<Part>> {
     }
     let undecided =
         store.undecided_runs(&Vec::from_iter(current.iter().filter(|run| !run.has_launched_apply()))).await?;
-    let is_unapplied = |run: &Run| {
-        undecided.contains(&run.id)
-            || !run.state.is_final() && !run.facts.plan_only && !is_applying(run.state)
-    };
+    let is_unapplied =
+        |run: &Run| undecided.contains(&run.id) || !run.state.is_final() && !run.facts.plan_only;
     // Runs of several changes, or a single one, are no rollout to stop.
     let is_unapplied = |run: &Run| matches!(on.id, Selection::Change(_)) && is_unapplied(run);
     let mut unapplied = HashMap::<_, Vec<_>>::new();
@@ -142,9 +137,11 @@ async fn parts(on: &InChange, names: Option<&[String]>) -> Result<Vec<Part>> {
     for (id, _) in engine.dependents_among(&first.keys().copied().collect()).await? {
         let Some(run) = first.remove(&id) else { continue };
         let workspace = &workspaces[&id];
-        let unapplied = unapplied.remove(&id).unwrap_or_default();
+        let mut unapplied = unapplied.remove(&id).unwrap_or_default();
         let restoration = Box::pin(engine.restoration(on.reader.user.principal(), &run, workspace)).await?;
         let found = restoration.as_ref().ok();
+        // An apply that has started is left to finish, and its undo raises the flag.
+        unapplied.retain(|other| !(found.is_some() && other.has_launched_apply()));
         let step = UndoStep {
             workspace: workspace.name.clone(),
             run: run.id.to_string(),
@@ -152,7 +149,7 @@ async fn parts(on: &InChange, names: Option<&[String]>) -> Result<Vec<Part>> {
             commit: found.and_then(|found| found.commit.clone()),
             also_undoes: found.map(|found| found.others.clone()).unwrap_or_default(),
             left_out: restoration.err(),
-            stops: !unapplied.is_empty(),
+            stops: unapplied.iter().any(|other| !other.has_launched_apply() || other.state.is_final()),
             queued: None,
             error: None,
         };

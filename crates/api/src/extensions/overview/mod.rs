@@ -4,12 +4,13 @@ mod groups;
 mod items;
 mod problems;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use lifecycle::State;
 use lifecycle::id::{OrganizationId, WorkspaceId};
 use lifecycle::next_step::Turn;
 use lifecycle::readiness::Readiness;
+use lifecycle::status::{Finding, Status};
 use store::{PageRequest, Run, RunFilter, Workspace};
 use wire::{Overview, OverviewList};
 
@@ -36,16 +37,18 @@ pub(super) async fn show(
     let store = reader.api.store();
     let visible = reader.user.visible(id);
     let mut runs = store.non_final_runs().await?;
-    runs.extend(reader.failed_plans(id).await?);
-    let within = RunFilter { visible: visible.clone(), ..RunFilter::default() };
-    runs.extend(reader.unrepaired_applies(within.clone()).await?);
-    runs.extend(recent_applies(&reader, within).await?);
+    let statuses = reader.statuses(id).await?;
+    let is_failure = |finding: &&Finding| {
+        matches!(finding, Finding::PlanFailed(_) | Finding::PartlyApplied(_) | Finding::HookFailed(_))
+    };
+    let failures =
+        statuses.iter().flat_map(|(_, status)| &status.findings).filter(is_failure).filter_map(Finding::run);
+    runs.extend(store.runs_with(&Vec::from_iter(failures)).await?.into_values());
+    runs.extend(
+        recent_applies(&reader, RunFilter { visible: visible.clone(), ..RunFilter::default() }).await?,
+    );
     let mut workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
     workspaces.retain(|_, workspace| workspace.organization == id);
-    // No run will mend the failure of a removed workspace. If it still has resources, that is listed.
-    let is_removed =
-        |run: &Run| workspaces.get(&run.workspace).is_some_and(|workspace| workspace.removed_at.is_some());
-    runs.retain(|run| !(run.state.is_final() && run.error.is_some() && is_removed(run)));
     let members = Box::pin(examine(&reader, &runs, &workspaces)).await?;
 
     let (slots_held, slots) = reader.api.engine().execution_slots();
@@ -62,7 +65,7 @@ pub(super) async fn show(
         for_others: list(&reader, id, &for_others, limit).await?,
         recently_applied: list(&reader, id, &applied, limit).await?,
     };
-    add_problems(&reader, id, &mut overview.needs_attention, limit).await?;
+    add_problems(&reader, id, &statuses, &mut overview.needs_attention, limit).await?;
     Ok(Plain(overview))
 }
 
@@ -77,14 +80,11 @@ async fn list(
     Ok(OverviewList { items, total: groups.len() })
 }
 
-/// The newest applies. One whose hook failed is a problem until the next apply, and is then left out.
+/// The newest applies. One whose hook failed is left to its workspace's status.
 async fn recent_applies(reader: &Reader, within: RunFilter) -> Result<Vec<Run>> {
     let filter = RunFilter { states: Some(vec![State::Applied]), ..within };
     let mut runs = reader.api.store().newest_runs(&filter, PageRequest::first(RECENT_APPLIES)).await?.items;
-    let mut seen = HashSet::new();
-    runs.retain(|run| {
-        run.options.state_edit.is_some() || seen.insert(run.workspace) || !run.has_failed_hook()
-    });
+    runs.retain(|run| !run.has_failed_hook());
     Ok(runs)
 }
 
@@ -109,12 +109,14 @@ async fn examine<'r>(
 async fn add_problems(
     reader: &Reader,
     organization: OrganizationId,
+    statuses: &[(Workspace, Status)],
     list: &mut OverviewList,
     limit: usize,
 ) -> Result<()> {
     let first = problems::interruptions(reader, organization).await?;
     let mut last = problems::orphans(reader, organization).await?;
-    last.extend(problems::pauses(reader, organization).await?);
+    last.extend(problems::flags(statuses));
+    last.extend(problems::unapplied_commits(statuses));
     last.extend(problems::drift(reader, organization).await?);
     list.total += first.len() + last.len();
     list.items = first.into_iter().chain(list.items.drain(..)).chain(last).take(limit).collect();

@@ -1,11 +1,15 @@
 //! The problems of an overview that belong to no run.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
+use lifecycle::flag::Flag;
 use lifecycle::id::OrganizationId;
+use lifecycle::status::{Finding, Status, Summary};
+use store::Workspace;
 use wire::{DriftStatus, OverviewItem, Turn};
 
-use super::super::{auto_apply_pauses, interruptions, workspace_notices};
+use super::super::{interruptions, workspace_notices};
 use super::items::MAX_NAMED;
 use crate::document::assessment;
 use crate::jsonapi::Result;
@@ -63,17 +67,46 @@ pub(super) async fn orphans(reader: &Reader, organization: OrganizationId) -> Re
     Ok(workspace_notices::visible(reader, organization).await?.into_iter().map(item).collect())
 }
 
-/// A paused workspace is easy to forget, because it has no run that waits.
-pub(super) async fn pauses(reader: &Reader, organization: OrganizationId) -> Result<Vec<OverviewItem>> {
-    let item = |workspace: &store::Workspace| {
-        let pause = workspace.pause.as_ref()?;
-        let detail = "It resumes when a plan of the current code is confirmed, or has no changes.".to_owned();
-        let mut item =
-            problem("Paused", format!("Auto-apply was paused by {}", pause.by), detail, &workspace.name);
-        item.since = Some(pause.at);
-        Some(item)
+fn naming(mut item: OverviewItem, workspaces: &[&Workspace]) -> OverviewItem {
+    item.workspaces = workspaces.iter().take(MAX_NAMED).map(|workspace| workspace.name.clone()).collect();
+    item.workspace_count = workspaces.len();
+    item
+}
+
+/// One item for each action of a user, newest first. A flag is easy to forget, because no run need wait for it.
+pub(super) fn flags(statuses: &[(Workspace, Status)]) -> Vec<OverviewItem> {
+    let mut groups: Vec<(&Flag, Vec<&Workspace>)> = Vec::new();
+    for (workspace, flag) in statuses.iter().flat_map(|(one, status)| {
+        status.flags().filter(|flag| flag.kind.needs_attention()).map(move |flag| (one, flag))
+    }) {
+        match groups.iter_mut().find(|(first, _)| first.has_cause_of(flag)) {
+            Some((_, members)) if members.last().is_some_and(|last| last.id == workspace.id) => {}
+            Some((_, members)) => members.push(workspace),
+            None => groups.push((flag, vec![workspace])),
+        }
+    }
+    groups.sort_by_key(|(flag, _)| Reverse(flag.at));
+    let item = |(flag, members): &(&Flag, Vec<&Workspace>)| {
+        let item = problem(Summary::Flagged.label(), flag.to_string(), flag.advice().to_owned(), "");
+        OverviewItem { since: Some(flag.at), ..naming(item, members) }
     };
-    Ok(auto_apply_pauses::visible(reader, organization, None).await?.iter().filter_map(item).collect())
+    groups.iter().map(item).collect()
+}
+
+/// One item for each commit that no run is about to apply, unless another item says why.
+pub(super) fn unapplied_commits(statuses: &[(Workspace, Status)]) -> Vec<OverviewItem> {
+    let mut commits = BTreeMap::<_, Vec<_>>::new();
+    for (workspace, status) in statuses {
+        let mut findings = status.findings.iter().filter(|finding| finding.needs_attention(status.is_busy));
+        if let (Some(Finding::Behind(commit)), None) = (findings.next(), findings.next()) {
+            commits.entry(commit).or_default().push(workspace);
+        }
+    }
+    let item = |(commit, members): (&String, Vec<&Workspace>)| {
+        let title = format!("Commit {commit:.10} is not applied");
+        naming(problem(Summary::Behind.label(), title, "Start a run to apply it.".to_owned(), ""), &members)
+    };
+    commits.into_iter().map(item).collect()
 }
 
 pub(super) async fn drift(reader: &Reader, organization: OrganizationId) -> Result<Vec<OverviewItem>> {

@@ -1,11 +1,14 @@
 //! What users do about a change that went wrong: they stop it, retry it, undo it or repair a state.
 
+use engine::UndoPart;
 use lifecycle::State;
 use lifecycle::id::{ChangeId, RunId};
 use lifecycle::state_edit::StateEdit;
+use store::AuditEvent;
 
 use crate::OWNER;
 use crate::oracle::facts::{Request, RunFacts};
+use crate::oracle::seen::SeenRun;
 use crate::settings::{Kind, Workspace};
 use crate::world::World;
 
@@ -16,27 +19,25 @@ impl World {
             .iter()
             .rev()
             .find_map(|run| run.options.change.filter(|_| !run.facts.plan_only))?;
-        self.stop_change(change, true);
+        self.stop_change(change);
         self.oracle.count("canceled changes");
         Some(())
     }
 
     /// Pending runs come first.
-    fn stop_change(&mut self, change: ChangeId, interrupts_apply: bool) {
+    fn stop_change(&mut self, change: ChangeId) {
         let mut runs = Vec::from_iter(
             self.oracle.seen.iter().filter(|run| run.change == Some(change) && !run.has_succeeded()).cloned(),
         );
         runs.sort_by_key(|run| run.state.execution().is_some());
-        for run in runs.iter().filter(|run| interrupts_apply || run.state != State::ApplyErrored) {
-            let stopped = self.call_engine(async |engine| {
-                engine.stop_in_change(OWNER, run.id, interrupts_apply, None).await
-            });
+        for run in &runs {
+            let stopped = self.call_engine(async |engine| engine.stop_in_change(OWNER, run.id, None).await);
             match (stopped, self.find_run(run.id)) {
                 (Ok(()), _) if run.state.is_final() => self.oracle.refuse(&self.outside.lock(), run.id),
                 (Ok(()), Some(now)) if !now.has_launched_apply() => {
                     self.outside.lock().ledger.run(run.id).is_rejected = true
                 }
-                (Ok(()), Some(now)) if interrupts_apply && !now.state.is_final() && now.cancel.is_none() => {
+                (Ok(()), Some(now)) if !now.state.is_final() && now.cancel.is_none() => {
                     self.fail(&format!("{} was reported as stopped, and goes on", run.id));
                 }
                 _ => {}
@@ -53,11 +54,16 @@ impl World {
         let failed = Vec::from_iter(self.oracle.runs.iter().copied().filter(has_failed));
         let change = failed.iter().rev().find_map(|run| self.oracle.seen(run.id).change)?;
         let batch = ChangeId::generate();
-        for original in self.in_order(failed, change, false) {
-            // Without its files, a retry has the current code like any new run.
-            let has_files = self.outside.lock().checkouts.contains_key(&original);
-            let Some(stored) = self.find_run(original).filter(|_| has_files) else { continue };
-            let Ok(run) = self.request(|engine| async move { engine.retry_in_change(OWNER, original).await })
+        // Without its files, a retry has the current code like any new run.
+        let mut originals = self.in_order(failed, change, false);
+        originals.retain(|id| self.outside.lock().checkouts.contains_key(id) && self.find_run(*id).is_some());
+        let ids = originals.clone();
+        let retry = |engine: engine::Engine| async move {
+            engine.retry_together(OWNER, &ids, &AuditEvent::default()).await
+        };
+        for (original, queued) in originals.into_iter().zip(self.request(retry).ok()?) {
+            let Some((stored, run)) =
+                self.find_run(original).zip(queued.ok().and_then(|id| self.find_run(id)))
             else {
                 continue;
             };
@@ -85,11 +91,37 @@ impl World {
             of_git.iter().rev().filter(|run| matches!(run.state, State::Applied | State::ApplyErrored));
         let mut changes = Vec::from_iter(applied.filter_map(|run| self.oracle.seen(run.id).change));
         changes.dedup();
-        let (change, undo) = (*changes.get(skip)?, ChangeId::generate());
-        self.stop_change(change, false);
-        for undone in self.in_order(of_git, change, true) {
-            let queued = self.request(|engine| async move { engine.undo(OWNER, undone, undo).await });
-            self.oracle.count(if queued.is_ok() { "undos" } else { "workspaces left out of an undo" });
+        let change = *changes.get(skip)?;
+        let is_open = |run: &&SeenRun| {
+            run.change == Some(change) && !run.has_succeeded() && run.state != State::ApplyErrored
+        };
+        let open = self.oracle.seen.iter().filter(is_open).filter_map(|run| self.find_run(run.id));
+        let open = Vec::from_iter(open.filter(|run| !run.facts.plan_only));
+        let all = Vec::from_iter(&open);
+        let undecided = self.call_engine(async |engine| engine.store().undecided_runs(&all).await.unwrap());
+        let stops =
+            Vec::from_iter(open.iter().filter(|run| !run.state.is_final() || undecided.contains(&run.id)));
+        let part = |undone: RunId| {
+            let workspace = self.ids[&self.oracle.run(undone).workspace];
+            let stops = stops.iter().filter(|run| run.workspace == workspace).map(|run| run.id).collect();
+            UndoPart { undoes: Some(undone), stops }
+        };
+        let parts = Vec::from_iter(self.in_order(of_git, change, true).into_iter().map(part));
+        let stopped = Vec::from_iter(parts.iter().flat_map(|part| part.stops.clone()));
+        self.undo(parts)?;
+        for run in stops.iter().filter(|run| stopped.contains(&run.id) && run.state.is_final()) {
+            self.oracle.refuse(&self.outside.lock(), run.id);
+        }
+        Some(())
+    }
+
+    fn undo(&mut self, parts: Vec<UndoPart>) -> Option<()> {
+        let audit = |_, _| AuditEvent::default();
+        let results = self
+            .request(|engine| async move { engine.undo(OWNER, ChangeId::generate(), &parts, &audit).await });
+        for result in results.ok()? {
+            let is_queued = matches!(result.queued, Some(Ok(_)));
+            self.oracle.count(if is_queued { "undos" } else { "workspaces left out of an undo" });
         }
         Some(())
     }
@@ -99,9 +131,7 @@ impl World {
         let is_applied =
             |run: &&RunFacts| run.is_full() && run.commit.is_some() && run.state == State::Applied;
         let undone = self.oracle.runs_of(workspace).rfind(is_applied)?.id;
-        self.request(|engine| async move { engine.undo(OWNER, undone, ChangeId::generate()).await }).ok()?;
-        self.oracle.count("undos");
-        Some(())
+        self.undo(vec![UndoPart { undoes: Some(undone), stops: Vec::new() }])
     }
 
     pub fn forget(&mut self, workspace: Workspace) -> Option<()> {

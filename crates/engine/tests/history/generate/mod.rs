@@ -100,6 +100,7 @@ impl Rounds {
             (0.1, Feature::LocalBackend),
             (0.4, Feature::DistrustBots),
             (0.03, Feature::NoConnection),
+            (0.2, Feature::FirstPlansWait),
         ];
         features.extend(details.into_iter().filter(|(odds, _)| self.dice.chance(*odds)).map(|(_, one)| one));
         let workspaces: &[Workspace] = self.workspaces;

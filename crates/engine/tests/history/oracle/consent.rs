@@ -41,6 +41,16 @@ impl Oracle {
             self.count("applies with a confirmation");
             return Ok(());
         }
+        let is_first = !self.seen_in(run.workspace).any(|other| {
+            other.has_succeeded()
+                || outside
+                    .ledger
+                    .runs
+                    .get(&other.id)
+                    .is_some_and(|one| one.applied_in.is_some() && other.id != run.id)
+        });
+        let must_wait = outside.settings.has(Feature::FirstPlansWait) && self.seen(run.id).creator.is_none();
+        require(!(is_first && must_wait), "a first plan was applied unattended")?;
         let needs_review = outside.settings.needs_review(run.workspace);
         self.count(if needs_review { "applies by auto_apply_reviewed" } else { "applies by auto_apply" });
         self.objection(outside, run, at)

@@ -207,6 +207,15 @@ impl Oracle {
             State::Discarded(_)
                 if entry.by == Actor::System
                     && entry.from.is_some_and(State::waits_for_person)
+                    && self
+                        .runs_of(workspace)
+                        .any(|other| other.kind == Kind::Repair && other.state == State::Pending) =>
+            {
+                self.count("discarded plans that a repair went ahead of")
+            }
+            State::Discarded(_)
+                if entry.by == Actor::System
+                    && entry.from.is_some_and(State::waits_for_person)
                     && self.may_have_lost_consent(outside, id) =>
             {
                 self.count("discarded plans whose consent had lapsed")

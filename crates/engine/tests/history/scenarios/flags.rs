@@ -9,8 +9,9 @@ use crate::actions::Change::*;
 use crate::actions::Operation::*;
 use crate::comments::Comment::Write;
 use crate::comments::Wording;
-use crate::controls::Control::{EndFreezes, StartFreeze};
-use crate::settings::Feature::{Commands, Policies, Supersede};
+use crate::controls::Control::{Approve, EndFreezes, StartFreeze};
+use crate::controls::Route;
+use crate::settings::Feature::{Commands, FirstPlansWait, Policies, Supersede};
 use crate::settings::Kind;
 use crate::settings::Link::*;
 use crate::settings::Mode::*;
@@ -142,4 +143,52 @@ fn workspace_is_not_up_to_date_after_a_rollback_of_its_state() {
         .expect_up_to_date(Net, true)
         .after(&[User(Net, RollBack(1))])
         .expect_up_to_date(Net, false);
+}
+
+#[test]
+fn push_does_not_apply_a_first_plan() {
+    net(Auto, &[FirstPlansWait])
+        .after(&[PUSH_A])
+        .expect_runs(Net, &[NeedsConfirmation])
+        .after(&[User(Net, Confirm)])
+        .after(&[PUSH_B])
+        .expect_runs(Net, &[Applied, Applied]);
+}
+
+#[test]
+fn repair_goes_ahead_of_a_waiting_plan() {
+    net(Manual, &[])
+        .after(&[PUSH_A])
+        .after(&[User(Net, Confirm), PUSH_B])
+        .after(&[User(Net, Forget)])
+        .expect_runs(Net, &[Applied, DISCARDED, State::Pending])
+        .after(&[Control(Approve(Ada, Route::Confirm))])
+        .expect_runs(Net, &[Applied, DISCARDED, NeedsConfirmation]);
+}
+
+#[test]
+fn empty_plan_downstream_releases_no_undo() {
+    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+        .after(&[GOOD])
+        .after(&[BAD])
+        .after(&[Fail(App, Command::Plan), UndoChange(0)])
+        .after(&[User(Net, Confirm), User(App, Queue(Kind::Normal))])
+        .expect_runs(App, &[Applied, Applied, State::PlanErrored(Stage::Plan), NoChanges])
+        .expect_runs(Net, &[Applied, Applied, State::Applying(lifecycle::Work::Queued)]);
+}
+
+#[test]
+fn normal_week_raises_no_flag() {
+    let mut world = world(&[(Net, Auto), (App, Auto)], Triggers, &[Supersede]);
+    for actions in [
+        &[GOOD][..],
+        &[Git(Open(Member, 0, &[(Net, B)])), Git(Merge(0))],
+        &[Slow(Net, Command::Plan), PUSH_A, PUSH_B, PUSH_A, Resume],
+        &[Control(StartFreeze), BAD, Ticks(4), PUSH_A, Ticks(4), RotateSecret, Control(EndFreezes)],
+        &[Fail(Net, Command::Apply), GOOD, Ticks(4), GOOD],
+        &[Schedule(Net, Kind::Normal), User(App, Queue(Kind::PlanOnly)), StartChange],
+    ] {
+        world.after(actions).expect_up_to_date(Net, true).expect_up_to_date(App, true);
+        assert_eq!(world.oracle.unfinished().count(), 0, "{actions:?}");
+    }
 }

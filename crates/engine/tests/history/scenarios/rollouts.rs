@@ -100,7 +100,7 @@ fn changed_output_replaces_waiting_plan() {
     world(&[(Net, Auto), (App, Manual)], DependsOn, &[])
         .after(&[Git(Push(&[(Net, A), (App, NeedsNet)])), Git(Push(&[(Net, B)])), User(Net, PushState)])
         .expect_runs(App, &[NeedsConfirmation])
-        .after(&[CHANGE_OUTPUT])
+        .after(&[CHANGE_OUTPUT, User(Net, Confirm)])
         .expect_runs(App, &[DISCARDED, NeedsConfirmation])
         .after(&[User(Net, RollBack(1))])
         .after(&[User(App, Confirm)])

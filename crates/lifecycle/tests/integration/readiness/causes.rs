@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use lifecycle::RunCause::{self, Command, DriftCheck, PullRequest, Push, Schedule, Trigger, Undo, User};
 use lifecycle::approvals::{Confirmation, Requirement};
-use lifecycle::baseline::{Basis, Hazard, StateIdentity};
+use lifecycle::baseline::{Basis, StateIdentity};
 use lifecycle::catalog::{BlockerKind, ReasonKind};
 use lifecycle::consent::{AutoApplySettings, Decision};
 use lifecycle::controls::Freeze;
 use lifecycle::doubts::Suspicion;
-use lifecycle::pause::{Cause, Pause};
+use lifecycle::flag::Kind as FlagKind;
 use lifecycle::readiness::{
     self, AgentWait, CommitSnapshot, Ending, LowSpace, Removal, Review, RunSnapshot, Stall, Upload,
     WorkspaceSnapshot,
@@ -17,7 +17,7 @@ use lifecycle::readiness::{
 use lifecycle::revision::{Arrival, Revision};
 use lifecycle::{Consent, State, Work, rollout};
 
-use super::{FULL, PLANNING, entry, id, lock, unblocked};
+use super::{FULL, PLANNING, entry, flag, id, lock, unblocked};
 
 macro_rules! columns {
     ($($cause:ident),*) => {
@@ -148,11 +148,14 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
             run.approvals.confirmations.push(Confirmation { by: "ada".into(), ..Confirmation::default() });
         }
         ReasonKind::VariablesChanged => run.stamp.names.push("size".into()),
-        ReasonKind::Paused => workspace.pause = Some(pause(Cause::Stopped)),
-        ReasonKind::Restored => workspace.is_restored = true,
-        ReasonKind::IncompleteApply => baseline.open_hazard = Some(Hazard::IncompleteApply(id(1))),
-        ReasonKind::PartialChange => baseline.open_hazard = Some(Hazard::PartialChange(id(1))),
-        ReasonKind::StateReplaced => baseline.record_replaced_state(id(1).sibling()),
+        ReasonKind::Paused => workspace.flags.push(flag(FlagKind::Stopped)),
+        ReasonKind::Undecided => workspace.flags.push(flag(FlagKind::Undecided)),
+        ReasonKind::Hotfix => workspace.flags.push(flag(FlagKind::Variables)),
+        ReasonKind::Restored => workspace.flags.push(flag(FlagKind::Restored)),
+        ReasonKind::IncompleteApply => workspace.flags.push(flag(FlagKind::IncompleteApply)),
+        ReasonKind::PartialChange => workspace.flags.push(flag(FlagKind::PartialChange)),
+        ReasonKind::StateReplaced => workspace.flags.push(flag(FlagKind::StateReplaced)),
+        ReasonKind::UpstreamFlag => run.relations.flags.push(("staging".into(), flag(FlagKind::Undone))),
         ReasonKind::SourceChanged => (baseline.fingerprints.source, basis.fingerprints.source) = (old, new),
         ReasonKind::LocationChanged => {
             (baseline.fingerprints.location, basis.fingerprints.location) = (old, new)
@@ -160,7 +163,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         ReasonKind::EmptyState => basis.state = StateIdentity::default(),
         ReasonKind::UnrelatedState => basis.state = state("b", 5, true),
         ReasonKind::OlderState => basis.state = state("a", 4, true),
-        ReasonKind::FirstPlan => workspace.settings.confirms_first_plan = true,
+        ReasonKind::FirstPlan => workspace.settings.confirms_first_plan = Some(true),
         ReasonKind::NewExternalState => {
             (baseline.state, *basis) =
                 (StateIdentity::default(), Basis { is_external: true, ..Basis::default() });
@@ -188,7 +191,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
             return [0, 0, 0, 0, 1, 1, 0, 0];
         }
         ReasonKind::Dependents => run.relations.dependents.push("app".into()),
-        ReasonKind::Rejected => workspace.pause = Some(pause(Cause::ChangeDiscarded)),
+        ReasonKind::Rejected => workspace.flags.push(flag(FlagKind::ChangeStopped)),
         ReasonKind::Rollback => commit.arrival = Some(Arrival::Rollback),
         ReasonKind::Unverified => (commit.arrival, workspace.tracking.is_watched) = (None, true),
         ReasonKind::Superseded => commit.was_outdated = true,
@@ -207,7 +210,6 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         Kind::Destroys,
         Kind::UpstreamDoubt,
         Kind::Dependents,
-        Kind::Rejected,
         Kind::Rollback,
         Kind::Unverified,
         Kind::Superseded,
@@ -243,29 +245,30 @@ fn each_reason_concerns_the_causes_in_its_row() {
     }
 }
 
-fn pause(cause: Cause) -> Pause {
-    Pause { by: "bob".into(), at: jiff::Timestamp::UNIX_EPOCH, cause, run: Some(id(1)), seq: 1 }
-}
-
 #[test]
-fn pause_spares_a_new_upload() {
-    let (mut workspace, mut run) = unblocked(User, State::PolicyChecked);
-    withhold(ReasonKind::Paused, &mut workspace, &mut run);
-    run.plan.as_mut().unwrap().basis.as_mut().unwrap().is_new_upload = true;
-    assert_eq!(readiness::of(&workspace, &run).auto_apply, Decision::Allowed);
-}
-
-#[test]
-fn only_a_discarded_change_ends_a_confirmation() {
-    for (cause, is_confirmed) in
-        [(Cause::Stopped, true), (Cause::OlderCode, true), (Cause::ChangeDiscarded, false)]
-    {
+fn every_new_flag_ends_a_confirmation() {
+    for kind in FlagKind::ALL {
         let (mut workspace, mut run) = unblocked(Push, State::NeedsConfirmation);
         let confirmation = readiness::of(&workspace, &run).confirmation_by("ada");
         run.approvals.confirmations.push(confirmation);
-        workspace.pause = Some(pause(cause));
-        assert_eq!(readiness::of(&workspace, &run).is_confirmed, is_confirmed, "{cause:?}");
+        assert!(readiness::of(&workspace, &run).is_confirmed);
+        workspace.flags.push(flag(kind));
+        assert!(!readiness::of(&workspace, &run).is_confirmed, "{kind:?}");
     }
+}
+
+#[test]
+fn change_that_is_stopped_everywhere_is_one_warning() {
+    let (mut workspace, mut run) = unblocked(Push, State::PolicyChecked);
+    let change = Some(id(1).sibling());
+    let stop = |run| lifecycle::flag::Flag { change, run: Some(id(run)), ..flag(FlagKind::Stopped) };
+    run.relations.flags = vec![("dev".into(), stop(1)), ("staging".into(), stop(2))];
+    assert_eq!(readiness::of(&workspace, &run).warnings().count(), 1);
+    workspace.flags.push(stop(3));
+    assert_eq!(
+        Vec::from_iter(readiness::of(&workspace, &run).warnings().map(|one| one.kind())),
+        [ReasonKind::Paused]
+    );
 }
 
 #[test]
@@ -282,21 +285,19 @@ fn older_commit_is_not_auto_applied_over_newer_one() {
 #[test]
 fn confirmation_in_advance_covers_code_but_not_state() {
     use ReasonKind::{
-        Destroys, DiffersFromReview, NewExternalState, NotAccepted, NotReviewed, Off, Rejected, Rollback,
-        Superseded, Unreviewed, Unverified,
+        Destroys, DiffersFromReview, NewExternalState, NotAccepted, NotReviewed, Off, Rollback, Superseded,
+        Unreviewed, Unverified,
     };
     let covered = [
         Off,
         NewExternalState,
         NotReviewed,
         Destroys,
-        Rejected,
         Rollback,
         Unreviewed,
         Unverified,
         Superseded,
         NotAccepted,
-        ReasonKind::Paused,
         DiffersFromReview,
         ReasonKind::UnreviewedDestruction,
         ReasonKind::Dependents,

@@ -2,10 +2,11 @@
 
 use lifecycle::confirmation::Reason;
 use lifecycle::consent::{AutoApplySettings, Decision, Requester};
+use lifecycle::flag::Kind;
 use lifecycle::readiness::{self, PlanSnapshot, Review, Upload};
 use lifecycle::{Consent, RunCause, State};
 
-use super::unblocked;
+use super::{flag, unblocked};
 
 fn flags<const N: usize>() -> impl Iterator<Item = [bool; N]> {
     (0..1 << N).map(|bits: u32| std::array::from_fn(|index| bits >> index & 1 == 1))
@@ -32,7 +33,8 @@ fn consent_rules_hold_for_all_combinations() {
                 let settings = AutoApplySettings { user_runs: c, triggered_runs: d };
                 let cause = if requester == Requester::System { RunCause::Trigger } else { RunCause::User };
                 let (mut workspace, mut run) = unblocked(cause, State::PolicyChecked);
-                (workspace.settings.auto_apply, workspace.is_restored) = (settings, restored);
+                workspace.settings.auto_apply = settings;
+                workspace.flags.extend(restored.then(|| flag(Kind::Restored)));
                 run.facts.consent = Consent::of(requester, queued);
                 run.plan =
                     Some(PlanSnapshot { creator_may_apply, destroys_all, upload, ..PlanSnapshot::default() });
@@ -58,10 +60,10 @@ fn consent_rules_hold_for_all_combinations() {
 
 #[test]
 fn matching_review_replaces_only_auto_apply_setting() {
-    let check = |user_runs, matches, destroys_all, restored| {
+    let check = |user_runs, matches, destroys_all, restored: bool| {
         let (mut workspace, mut run) = unblocked(RunCause::Push, State::PolicyChecked);
         (workspace.settings.auto_apply.user_runs, workspace.settings.requires_review) = (user_runs, true);
-        workspace.is_restored = restored;
+        workspace.flags.extend(restored.then(|| flag(Kind::Restored)));
         let plan = run.plan.as_mut().unwrap();
         (plan.review, plan.destroys_all) =
             (Some(Review { number: 7, matches, was_unrefreshed: false }), destroys_all);
@@ -73,14 +75,32 @@ fn matching_review_replaces_only_auto_apply_setting() {
         [Reason::NotReviewed, Reason::DiffersFromReview { number: 7, was_unrefreshed: false }]
     );
     assert_eq!(check(false, true, true, false), [Reason::Destroys]);
-    assert_eq!(check(false, true, true, true), [Reason::Restored, Reason::Destroys]);
+    assert_eq!(
+        check(false, true, true, true),
+        [Reason::Flag(Box::new(flag(Kind::Restored))), Reason::Destroys]
+    );
 }
 
 #[test]
 fn first_plan_is_confirmed_once() {
     let (mut workspace, run) = unblocked(RunCause::Push, State::PolicyChecked);
-    workspace.settings.confirms_first_plan = true;
+    workspace.settings.confirms_first_plan = Some(true);
     assert_eq!(readiness::of(&workspace, &run).confirmations, [Reason::FirstPlan]);
     workspace.baseline.accept(None);
     assert_eq!(readiness::of(&workspace, &run).confirmations, []);
+}
+
+#[test]
+fn only_a_user_or_the_setting_lets_a_first_plan_be_auto_applied() {
+    for (cause, setting, waits) in [
+        (RunCause::Push, None, true),
+        (RunCause::Trigger, None, true),
+        (RunCause::Schedule, None, true),
+        (RunCause::User, None, false),
+        (RunCause::Push, Some(false), false),
+    ] {
+        let (mut workspace, run) = unblocked(cause, State::PolicyChecked);
+        workspace.settings.confirms_first_plan = setting;
+        assert_eq!(readiness::of(&workspace, &run).confirmations == [Reason::FirstPlan], waits, "{cause:?}");
+    }
 }

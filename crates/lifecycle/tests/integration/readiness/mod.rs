@@ -28,6 +28,10 @@ fn lock() -> Lock {
     Lock { by: "ada".into(), since: Timestamp::UNIX_EPOCH, reason: "maintenance".into() }
 }
 
+fn flag(kind: lifecycle::flag::Kind) -> lifecycle::flag::Flag {
+    lifecycle::flag::Flag::new(kind, "bob", jiff::Timestamp::UNIX_EPOCH)
+}
+
 fn entry(n: u8, state: State) -> Entry {
     Entry {
         run: id(n),
@@ -37,6 +41,7 @@ fn entry(n: u8, state: State) -> Entry {
         on_agent: false,
         priority: Priority::Automatic,
         is_ordered: false,
+        is_repair: false,
         lane: Default::default(),
     }
 }
@@ -50,6 +55,7 @@ fn unblocked(cause: RunCause, state: State) -> (WorkspaceSnapshot, RunSnapshot) 
     let entry = Entry { bypasses_queue: plan_only, is_ordered: cause.is_ordered(), ..entry(9, state) };
     let mut workspace = WorkspaceSnapshot { queue: vec![entry], ..WorkspaceSnapshot::default() };
     workspace.settings.auto_apply = ON;
+    workspace.settings.confirms_first_plan = Some(false);
     let run = RunSnapshot {
         facts: Facts { cause, plan_only, consent, queued_with_apply_right: true, ..Facts::default() },
         origin: cause,

@@ -176,7 +176,7 @@ fn only_the_holder_is_offered_to_unlock() {
 #[test]
 fn warning_is_said_once_and_without_the_name_of_its_setting() {
     let mut plan = waiting_plan();
-    plan.0.settings.confirms_first_plan = true;
+    plan.0.settings.confirms_first_plan = Some(true);
 
     let step = step(&plan, "ada", Access::WRITE);
 

@@ -129,7 +129,7 @@ fn removing_a_rule_starts_only_what_others_approved() {
 #[test]
 fn confirmation_of_format_5_holds_until_the_inputs_change() {
     let mut waiting = Waiting::new();
-    waiting.0.is_restored = true;
+    waiting.0.settings.confirms_first_plan = Some(true);
     waiting.1.approvals.confirmations.push(Confirmation { by: "ada".into(), ..Confirmation::default() });
     waiting.1.approvals.was_frozen = true;
     assert_eq!(waiting.label(), "Confirmed, frozen");

@@ -1,0 +1,84 @@
+//! Which overrides still count. An override is consent, so it lapses with its person.
+
+use std::collections::HashMap;
+
+use authz::Principal;
+use jiff::Timestamp;
+use lifecycle::access::Action;
+use lifecycle::approvals::Approvals;
+use lifecycle::id::RunId;
+use lifecycle::{PolicyOutcome, State};
+use store::{Comment, Object, Run, Waiver, Workspace};
+
+use crate::context::Context;
+
+impl Context {
+    /// Those of the runs for which an override of this requirement counts, each with the time of the last one.
+    pub(super) async fn waived(
+        &self,
+        runs: &[RunId],
+        waiver: Waiver,
+    ) -> Result<HashMap<RunId, Timestamp>, store::Error> {
+        let mut notes = self.store.comments_of(runs).await?;
+        notes.retain(|note| note.data.waiver == Some(waiver) && self.still_counts(note));
+        notes.sort_by_key(|note| note.created_at);
+        Ok(notes.iter().filter_map(|note| Some((note.parent.parse().ok()?, note.created_at))).collect())
+    }
+
+    pub(crate) async fn has_waiver(&self, run: RunId, waiver: Waiver) -> Result<bool, store::Error> {
+        Ok(!self.waived(&[run], waiver).await?.is_empty())
+    }
+
+    fn still_counts(&self, note: &Object<Comment>) -> bool {
+        !self.authorizer().was_distrusted_since(&note.data.by, note.created_at)
+    }
+
+    /// Removes the overrides of users who could no longer give them. A suspension has removed its user's from the record.
+    pub(super) fn without_lapsed_overrides(&self, approvals: &mut Approvals, workspace: &Workspace) {
+        let authorizer = self.authorizer();
+        let config = &authorizer.config;
+        let may_apply = |by: &String| self.access(Principal::parse(by), workspace).allows(Action::Apply);
+        approvals.overridden_rules.retain(|rule, by| {
+            may_apply(by)
+                && config
+                    .approvals
+                    .get(rule)
+                    .is_none_or(|rule| authorizer.is_in_any(by, &rule.override_teams))
+        });
+        approvals.overridden.retain(|freeze, by| {
+            may_apply(by)
+                && config
+                    .freezes
+                    .get(freeze)
+                    .is_none_or(|freeze| authorizer.is_in_any(by, &freeze.override_teams))
+        });
+        approvals.fetch_overridden_by.take_if(|by| !may_apply(by));
+    }
+
+    /// A user whose override has let a waiting plan pass its policies or another workspace, and no longer counts.
+    pub(super) async fn lapsed_override(
+        &self,
+        run: &Run,
+        workspace: &Workspace,
+    ) -> Result<Option<String>, store::Error> {
+        let authorizer = self.authorizer();
+        let has_failed = run.policy.as_ref().is_some_and(|check| check.outcome == PolicyOutcome::SoftFailed);
+        if has_failed && run.state != State::PolicyOverride {
+            let journal = self.store.journal(run.id).await?;
+            let entry = journal.iter().find(|entry| entry.from == Some(State::PolicyOverride));
+            if let Some((by, at)) = entry.and_then(|entry| Some((entry.by.user()?, entry.at)))
+                && (authorizer.was_distrusted_since(by, at)
+                    || !self.access(Principal::parse(by), workspace).allows(Action::OverridePolicies))
+            {
+                return Ok(Some(by.to_owned()));
+            }
+        }
+        if !authorizer.was_anyone_distrusted_since(run.created_at) {
+            return Ok(None);
+        }
+        let mut notes = self.store.comments_of(&[run.id]).await?;
+        notes.retain(|note| note.data.waiver == Some(Waiver::Order));
+        let is_covered = notes.iter().any(|note| self.still_counts(note));
+        Ok(notes.pop().filter(|_| !is_covered).map(|note| note.data.by))
+    }
+}

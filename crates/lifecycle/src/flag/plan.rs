@@ -1,0 +1,146 @@
+//! Which flags hold a plan, and which its success ends.
+
+use super::record::{Concern, Flag, Kind};
+use crate::id::RunId;
+use crate::revision::Provenance;
+
+/// A run with a plan, as far as flags depend on it.
+#[derive(Debug, Clone, Default)]
+pub struct Planned {
+    /// Its ID.
+    pub run: Option<RunId>,
+    /// Its sequence number.
+    pub seq: i64,
+    /// Who queued it.
+    pub creator: String,
+    /// Whether that user could apply then.
+    pub creator_may_apply: bool,
+    /// Whether that user has confirmed it in advance.
+    pub is_confirmed_in_advance: bool,
+    /// Whether a push, a trigger or a schedule has queued it.
+    pub is_automatic: bool,
+    /// Whether it destroys everything.
+    pub is_destroy: bool,
+    /// Whether it is an undo or a repair, which apply none of the source's changes.
+    pub is_remedy: bool,
+    /// The names of its own variables.
+    pub variables: Vec<String>,
+    /// Where its code came from.
+    pub provenance: Provenance,
+    /// Whether a user who may apply has just uploaded its code.
+    pub is_new_upload: bool,
+}
+
+/// How a plan of the whole configuration has succeeded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Success {
+    /// It was applied.
+    Applied,
+    /// It had no changes.
+    NoChanges,
+}
+
+impl Flag {
+    /// Whether the plan shows this flag as a warning, and waits for a person.
+    pub fn holds(&self, plan: &Planned) -> bool {
+        match self.kind.concern() {
+            Concern::State => !(self.kind == Kind::StateEdited && self.run.is_some() && self.run == plan.run),
+            Concern::Source | Concern::Hotfix => {
+                !(plan.is_destroy || plan.is_remedy || self.is_passed_by(plan))
+            }
+        }
+    }
+
+    /// Whether the user who raised it has taken the next step. Pipelines cancel their older runs, and deploy with variables.
+    fn is_passed_by(&self, plan: &Planned) -> bool {
+        let is_asked_for = plan.is_confirmed_in_advance || plan.is_new_upload;
+        let follows = match self.kind {
+            Kind::Stopped => is_asked_for,
+            Kind::ChangeStopped => is_asked_for && self.seq < plan.seq,
+            Kind::Variables | Kind::RoutineVariables => {
+                self.subject.split(' ').all(|name| plan.variables.iter().any(|own| own == name))
+            }
+            Kind::Upload => plan.is_new_upload,
+            _ => false,
+        };
+        follows && self.by == plan.creator && plan.creator_may_apply
+    }
+
+    /// Whether it ends with the success of a plan that was made under it, or confirmed with it in view.
+    pub fn is_ended_by(&self, plan: &Planned, success: Success) -> bool {
+        let is_of_source = plan.provenance == Provenance::Current && !plan.is_destroy;
+        // Variables can hide a change. An apply with them raises a flag of its own.
+        let shows_source = is_of_source && (plan.variables.is_empty() || plan.is_new_upload);
+        match (self.kind.concern(), success) {
+            (Concern::State, _) | (Concern::Hotfix, Success::Applied) => true,
+            (Concern::Hotfix, Success::NoChanges) => shows_source,
+            (Concern::Source, _) if plan.seq < self.seq => false,
+            (Concern::Source, Success::Applied) => is_of_source,
+            (Concern::Source, Success::NoChanges) => {
+                shows_source && !(self.is_in_effect && plan.is_automatic)
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jiff::Timestamp;
+
+    use super::*;
+
+    fn flag(kind: Kind) -> Flag {
+        Flag { seq: 5, subject: "size".to_owned(), ..Flag::new(kind, "bob", Timestamp::UNIX_EPOCH) }
+    }
+
+    fn plan(creator: &str, is_confirmed_in_advance: bool) -> Planned {
+        let run = Some(RunId::generate());
+        Planned {
+            run,
+            seq: 9,
+            creator: creator.to_owned(),
+            creator_may_apply: true,
+            is_confirmed_in_advance,
+            ..Planned::default()
+        }
+    }
+
+    fn passed(plan: &Planned) -> Vec<Kind> {
+        Kind::ALL.into_iter().filter(|kind| !flag(*kind).holds(plan)).collect()
+    }
+
+    #[test]
+    fn confirmation_in_advance_passes_only_an_own_stop() {
+        assert_eq!(passed(&plan("bob", true)), [Kind::Stopped, Kind::ChangeStopped]);
+        assert_eq!(passed(&plan("ada", true)), []);
+        assert_eq!(passed(&plan("bob", false)), []);
+        assert_eq!(passed(&Planned { seq: 5, ..plan("bob", true) }), [Kind::Stopped]);
+    }
+
+    #[test]
+    fn hotfix_is_passed_only_by_its_user_who_sets_the_variables_again() {
+        let with = |creator, name: &str| Planned { variables: vec![name.to_owned()], ..plan(creator, false) };
+        assert_eq!(passed(&with("bob", "size")), [Kind::Variables, Kind::RoutineVariables]);
+        assert_eq!(passed(&with("bob", "colour")), []);
+        assert_eq!(passed(&with("ada", "size")), []);
+    }
+
+    #[test]
+    fn only_the_current_source_settles_a_stop() {
+        let own = plan("ada", false);
+        let ends = |plan: &Planned| flag(Kind::Stopped).is_ended_by(plan, Success::NoChanges);
+        assert!(ends(&own));
+        assert!(!ends(&Planned { seq: 4, ..own.clone() }));
+        assert!(!ends(&Planned { provenance: Provenance::Older, ..own.clone() }));
+        assert!(!ends(&Planned { variables: vec!["size".to_owned()], ..own }));
+    }
+
+    #[test]
+    fn empty_plan_of_the_daemon_settles_no_stop_that_was_applied_anyway() {
+        let applied = Flag { is_in_effect: true, ..flag(Kind::ChangeStopped) };
+        let mut empty = plan("ada", false);
+        assert!(applied.is_ended_by(&empty, Success::NoChanges));
+        empty.is_automatic = true;
+        assert!(!applied.is_ended_by(&empty, Success::NoChanges));
+    }
+}

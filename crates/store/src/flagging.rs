@@ -1,0 +1,213 @@
+//! Pure functions that say which flags an event of a run raises, and which it ends. See [`lifecycle::flag`].
+
+use jiff::Timestamp;
+use lifecycle::baseline::{ApplyEffect, Baseline};
+use lifecycle::confirmation::Reason;
+use lifecycle::flag::{self, Concern, Flag, Kind, Success};
+use lifecycle::revision::Provenance;
+use lifecycle::{ApplyOutcome, Event, Rule, State};
+
+use crate::record::{Intent, Run, RunEvent};
+
+const MAX_COMMAND_CHARS: usize = 120;
+
+/// What an event of a run is judged by.
+pub(crate) struct Circumstances<'a> {
+    /// The record after the event.
+    pub(crate) run: &'a Run,
+    pub(crate) rule: Rule,
+    pub(crate) happened: &'a RunEvent,
+    /// The baseline before the event.
+    pub(crate) baseline: &'a Baseline,
+    /// For an undo, the run that it takes back, if that still exists.
+    pub(crate) undone: Option<&'a Run>,
+}
+
+fn about(run: &Run, kind: Kind, by: &str, at: Timestamp) -> Flag {
+    Flag { run: Some(run.id), change: run.options.change, seq: run.seq, ..Flag::new(kind, by, at) }
+}
+
+/// Whether a "no" to the run is a "no" to its code.
+pub(crate) const fn is_refusable(run: &Run) -> bool {
+    !(run.facts.plan_only
+        || run.facts.destroy
+        || run.options.plan.refresh_only
+        || run.options.undoes.is_some())
+}
+
+/// The flag of a user's "no" to a run.
+pub(crate) fn of_refusal(run: &Run, kind: Kind, by: &str, at: Timestamp, baseline: &Baseline) -> Flag {
+    let applied = baseline.applied_code().and_then(|code| code.revision);
+    let was_applied = run.pinned_key().is_some_and(|own| Some(own) == applied.as_deref());
+    // Taking back one's own request is no verdict on a rollout.
+    let is_own = run.created_by == by && kind != Kind::Undone;
+    Flag {
+        subject: run.title(),
+        reaches_downstream: run.has_launched_apply() || !(was_applied || is_own),
+        is_in_effect: run.state == State::Applied,
+        ..about(run, kind, by, at)
+    }
+}
+
+/// The flag of an undo or a repair, which holds other runs from the moment that it is queued.
+pub(crate) fn of_remedy(run: &Run, undone: Option<&Run>) -> Option<Flag> {
+    let own = |kind| about(run, kind, &run.created_by, run.created_at);
+    if let Some(edit) = &run.options.state_edit {
+        let subject = edit.to_string().chars().take(MAX_COMMAND_CHARS).collect();
+        return Some(Flag { subject, ..own(Kind::StateEdited) });
+    }
+    run.options.undoes.as_ref().map(|undoes| Flag {
+        run: Some(undoes.run),
+        change: undoes.change,
+        subject: undone.map(Run::title).unwrap_or_default(),
+        reaches_downstream: true,
+        is_in_effect: true,
+        ..own(Kind::Undone)
+    })
+}
+
+/// Whether the transition shows that the state and the whole configuration agree.
+pub(crate) fn success(run: &Run, rule: Rule, baseline: &Baseline) -> Option<Success> {
+    let facts = run.facts;
+    match rule {
+        _ if run.is_partial() || baseline.outdated_runs.contains(&run.id) => None,
+        Rule::ApplySucceeded => Some(Success::Applied),
+        // A destroy plan has no changes exactly if the state is empty. A user who may only plan could hide changes.
+        Rule::PlanEmpty if !facts.destroy && !facts.plan_only && facts.queued_with_apply_right => {
+            Some(Success::NoChanges)
+        }
+        _ => None,
+    }
+}
+
+/// Whether the event can change a flag.
+pub(crate) fn is_relevant(run: &Run, event: Event) -> bool {
+    let can_matter = match event {
+        Event::Discard | Event::Cancel | Event::ApplyEnded(_) => true,
+        Event::Launch => run.options.undoes.is_some() && run.has_launched_apply(),
+        Event::PlanEnded { .. } | Event::TasksEnded { .. } | Event::PolicyCheckEnded(_) => {
+            run.state.is_final()
+        }
+        // None of these ends a run. A force-cancel follows a cancel.
+        Event::Start
+        | Event::Fetched
+        | Event::AutoApply
+        | Event::Confirm
+        | Event::Override
+        | Event::ForceCancel { .. } => false,
+    };
+    can_matter && !run.facts.plan_only
+}
+
+impl Circumstances<'_> {
+    /// Changes the workspace's flags for an event that [`is_relevant`].
+    pub(crate) fn update(&self, flags: &mut Vec<Flag>) {
+        let Self { run, happened, .. } = *self;
+        let has_warning_of_state = self.baseline.hazard(run.basis()).is_some();
+        let had_flag_of_state = flags.iter().any(|flag| flag.kind.concern() == Concern::State);
+        let success = success(run, self.rule, self.baseline);
+        let planned = run.planned(run.basis());
+        let is_of_variables = |flag: &&Flag| matches!(flag.kind, Kind::Variables | Kind::RoutineVariables);
+        let is_routine = flags.iter().filter(is_of_variables).any(|flag| !flag.holds(&planned));
+        if let Some(success) = success {
+            flags.retain(|flag| !(self.has_shown(flag) && flag.is_ended_by(&planned, success)));
+        }
+        match (happened.event, &happened.update.apply) {
+            (Event::Discard | Event::Cancel, _) => self.stop(flags),
+            (Event::Launch, _) => self.begin_undo(flags),
+            (_, Some(effect)) => {
+                self.end_apply(
+                    flags,
+                    effect,
+                    if is_routine { Kind::RoutineVariables } else { Kind::Variables },
+                );
+                // The state may now mix the old and the new, so going back needs a confirmation too.
+                if success.is_none() && has_warning_of_state && !had_flag_of_state {
+                    flag::raise(flags, self.own(Kind::PartialChange));
+                }
+            }
+            _ => {}
+        }
+        // The engine writes an edit at once, so one that has reported a failure has changed nothing.
+        let may_have_edited = happened.event == Event::ApplyEnded(ApplyOutcome::Succeeded)
+            || run.state == State::Applied
+            || happened.update.apply.as_ref().is_some_and(|effect| !effect.is_complete);
+        match of_remedy(run, None).filter(|flag| flag.kind == Kind::StateEdited) {
+            Some(repair) if may_have_edited => flag::raise(flags, repair),
+            Some(repair) if run.state.is_final() => flags.retain(|flag| flag.key() != repair.key()),
+            _ => {}
+        }
+    }
+
+    fn own(&self, kind: Kind) -> Flag {
+        about(self.run, kind, &self.run.created_by, self.happened.at)
+    }
+
+    /// A flag that was raised while the run was applying outlasts it.
+    fn has_shown(&self, flag: &Flag) -> bool {
+        let made_under =
+            self.run.basis().is_some_and(|basis| basis.flags.iter().any(|one| one.key() == flag.key()));
+        let warning = Reason::Flag(Box::new(flag.clone()));
+        made_under || self.run.approvals().confirmations.iter().any(|one| one.covers(&warning))
+    }
+
+    fn stop(&self, flags: &mut Vec<Flag>) {
+        let Self { run, happened, baseline, .. } = *self;
+        let refusal = happened.by.user().and_then(|by| match happened.update.intent {
+            Intent::Refusal => Some((Kind::Stopped, by)),
+            Intent::Undo => Some((Kind::Undone, by)),
+            Intent::Displacement => None,
+        });
+        match (refusal, &run.options.undoes, happened.update.undecided) {
+            // The user has thought better of an undo that has changed nothing.
+            (Some((Kind::Stopped, _)), Some(undoes), _) => {
+                flags.retain(|flag| {
+                    !(flag.kind == Kind::Undone && flag.run == Some(undoes.run) && flag.is_in_effect)
+                });
+            }
+            _ if !is_refusable(run) => {}
+            (Some((kind, by)), ..) => flag::raise(flags, of_refusal(run, kind, by, happened.at, baseline)),
+            (None, _, Some(warning)) => {
+                flag::raise(flags, Flag { subject: warning.to_owned(), ..self.own(Kind::Undecided) });
+            }
+            (None, _, None) => {}
+        }
+    }
+
+    /// A user who may only plan has raised nothing by queueing the undo. Now someone has confirmed it.
+    fn begin_undo(&self, flags: &mut Vec<Flag>) {
+        let Some(undo) = of_remedy(self.run, self.undone) else { return };
+        let key = undo.key();
+        flag::raise(flags, undo);
+        flags.iter_mut().filter(|flag| flag.key() == key).for_each(|flag| flag.is_in_effect = false);
+    }
+
+    fn end_apply(&self, flags: &mut Vec<Flag>, effect: &ApplyEffect, of_variables: Kind) {
+        let run = self.run;
+        if !effect.is_complete {
+            flag::raise(flags, self.own(Kind::IncompleteApply));
+        }
+        if self.rule == Rule::ApplySucceeded {
+            let stops = flags.iter_mut().filter(|flag| flag.run == Some(run.id) && flag.kind.is_refusal());
+            stops.for_each(|flag| flag.is_in_effect = true);
+        }
+        if !is_refusable(run) {
+            return;
+        }
+        // An apply that fails may still have changed a part.
+        match run.provenance() {
+            Provenance::Older => {
+                let by = run.confirmed_by.as_ref().unwrap_or(&run.created_by).clone();
+                flag::raise(flags, Flag { by, reaches_downstream: true, ..self.own(Kind::OlderCode) });
+            }
+            Provenance::Uploaded => flag::raise(flags, self.own(Kind::Upload)),
+            // Without a source, the variables are a part of each upload.
+            _ if run.options.variable_names.is_empty()
+                || run.basis().is_some_and(|basis| basis.is_new_upload) => {}
+            Provenance::Current | Provenance::Other => {
+                let subject = run.options.variable_names.join(" ");
+                flag::raise(flags, Flag { subject, ..self.own(of_variables) });
+            }
+        }
+    }
+}

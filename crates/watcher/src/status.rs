@@ -1,0 +1,144 @@
+//! Loads the facts for [`lifecycle::status`], with a number of queries that grows by batches of workspaces.
+
+use std::collections::HashMap;
+
+use engine::repositories::Flow;
+use lifecycle::State;
+use lifecycle::id::WorkspaceId;
+use lifecycle::revision::Provenance;
+use lifecycle::status::{self, Facts, Finding, Status};
+use store::{
+    ExecutionMode, PageRequest, Run, RunFilter, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
+};
+use watcher_rules::Cursor;
+
+use crate::Watcher;
+
+const PAGE_SIZE: u32 = 5000;
+
+type AllFacts = HashMap<WorkspaceId, Facts>;
+
+fn add(all: &mut AllFacts, workspace: WorkspaceId, condition: Option<Finding>) {
+    all.entry(workspace).and_modify(|facts| facts.conditions.extend(condition));
+}
+
+/// What a workspace's current run shows.
+fn condition_of(run: &Run) -> Option<Finding> {
+    let is_of_source = run.stands_for_source()
+        && !run.facts.destroy
+        && run.options.undoes.is_none()
+        && matches!(run.provenance(), Provenance::Current | Provenance::Other);
+    let is_unapplied = run.state != State::Applied && run.plan.as_ref().is_some_and(|plan| plan.has_changes);
+    match run.state {
+        State::PlanErrored(_) => Some(Finding::PlanFailed(run.id)),
+        _ => (is_of_source && is_unapplied).then_some(Finding::UnappliedPlan(run.id)),
+    }
+}
+
+impl Watcher {
+    /// The status of each of these workspaces that lists have, by name. The caller checks permissions.
+    pub async fn statuses(&self, visible: &Visibility) -> Result<Vec<(Workspace, Status)>, store::Error> {
+        let filter = WorkspaceFilter { visible: visible.clone(), ..WorkspaceFilter::default() };
+        let mut workspaces = Vec::new();
+        for number in 1.. {
+            let page = PageRequest { number, size: PAGE_SIZE };
+            let found =
+                self.context.store().list_workspaces(&filter, WorkspaceOrder::Name, false, page).await?;
+            let is_last = found.items.len() < PAGE_SIZE as usize;
+            workspaces.extend(found.items);
+            if is_last {
+                break;
+            }
+        }
+        // No run will mend a removed workspace.
+        let live = Vec::from_iter(workspaces.iter().filter(|one| one.removed_at.is_none()));
+        let ids = Vec::from_iter(live.iter().map(|one| one.id));
+        let mut all = AllFacts::from_iter(ids.iter().map(|id| (*id, Facts::default())));
+        Box::pin(self.add_flags(&live, &mut all)).await?;
+        Box::pin(self.add_history(&ids, &mut all)).await?;
+        Box::pin(self.add_runs(visible, &ids, &mut all)).await?;
+        Box::pin(self.add_surroundings(&mut all)).await?;
+        let with_status = |workspace: Workspace| {
+            let mut facts = all.remove(&workspace.id).unwrap_or_default();
+            facts.conditions.extend(workspace.hold_reason().map(|_| Finding::Conflict));
+            facts.conditions.extend(workspace.orphaned.map(|_| Finding::Orphaned));
+            (workspace, status::of(facts))
+        };
+        Ok(workspaces.into_iter().map(with_status).collect())
+    }
+
+    /// Where Terraform runs on users' machines, each apply pushes a state, and no plan could end a flag.
+    async fn add_flags(&self, workspaces: &[&Workspace], all: &mut AllFacts) -> Result<(), store::Error> {
+        let flags = self.context.store().flags(&Vec::from_iter(all.keys().copied())).await?;
+        let flagged = Vec::from_iter(workspaces.iter().copied().filter(|one| flags.contains_key(&one.id)));
+        let settings = self.engine.public_settings(&flagged).await?;
+        for (id, flags) in flags {
+            if settings.get(&id).is_none_or(|settings| settings.execution_mode != ExecutionMode::Local) {
+                all.entry(id).or_default().flags = flags;
+            }
+        }
+        Ok(())
+    }
+
+    async fn add_history(&self, ids: &[WorkspaceId], all: &mut AllFacts) -> Result<(), store::Error> {
+        let store = self.context.store();
+        let registry = self.context.repositories().registry().await?;
+        let mut emptying = Vec::new();
+        for (id, _, baseline, cursor) in store.baselines_with::<Cursor>(ids).await? {
+            let facts = all.entry(id).or_default();
+            let applied = baseline.applied_code();
+            let cursor = cursor.filter(|_| registry.watch_of(id).is_some());
+            facts.branch = cursor.and_then(|cursor| cursor.status(applied.as_ref()));
+            facts.has_succeeded = baseline.has_accepted_plan || applied.is_some();
+            facts.conditions.extend(baseline.rollout.run_of_failed_hook().map(Finding::HookFailed));
+            emptying.extend(baseline.rollout.last_apply.filter(|_| !baseline.state.has_resources));
+        }
+        for run in store.runs_with(&emptying).await?.into_values() {
+            add(
+                all,
+                run.workspace,
+                (run.facts.destroy && run.is_complete()).then_some(Finding::Destroyed(run.id)),
+            );
+        }
+        Ok(())
+    }
+
+    async fn add_runs(
+        &self,
+        visible: &Visibility,
+        ids: &[WorkspaceId],
+        all: &mut AllFacts,
+    ) -> Result<(), store::Error> {
+        let store = self.context.store();
+        for run in
+            store.unrepaired_applies(RunFilter { visible: visible.clone(), ..RunFilter::default() }).await?
+        {
+            add(all, run.workspace, Some(Finding::PartlyApplied(run.id)));
+        }
+        for batch in ids.chunks(500) {
+            for (id, run) in store.current_runs(batch).await? {
+                all.entry(id).or_default().is_busy = !run.state.is_final();
+                add(all, id, condition_of(&run));
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds what the repository and the drift checks show.
+    async fn add_surroundings(&self, all: &mut AllFacts) -> Result<(), store::Error> {
+        for (flow, finding) in
+            [(Flow::Pushes, Finding::MissesPushes), (Flow::Statuses, Finding::MissesStatuses)]
+        {
+            for id in self.interruptions(flow).await?.into_iter().flat_map(|(_, one)| one.workspaces) {
+                add(all, id, Some(finding.clone()));
+            }
+        }
+        let only = (all.len() == 1).then(|| Vec::from_iter(all.keys().copied()));
+        for (id, check) in self.assessments(only.as_deref()).await? {
+            let is_clean =
+                check.result.as_ref().is_ok_and(|found| found.drifted == 0 && found.checks_failed == 0);
+            add(all, id, (!is_clean).then(|| Finding::Drift(check.checked_by())));
+        }
+        Ok(())
+    }
+}
