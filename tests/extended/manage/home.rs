@@ -155,7 +155,7 @@ async fn run_show_says_each_thing_once() {
 
 async fn status_of(world: &World, workspace: &str) -> &'static str {
     let id = world.workspace(workspace).await.resource.id;
-    world.client("reader").workspace_status(&id).await.unwrap().currency.label()
+    world.client("reader").workspace_status(&id).await.unwrap().summary.label()
 }
 
 #[tokio::test]
