@@ -48,7 +48,11 @@ async fn config_file_sets_trigger_auto_apply_and_forbids_destroys() {
         })
     };
     let setup = Setup::new().workspace("net", terraform::SIMPLE);
-    let setup = triggered(setup, "follows", "auto_apply_run_trigger = true\nallow_destroy_plan = false");
+    let setup = triggered(
+        setup,
+        "follows",
+        "auto_apply_run_trigger = true\nconfirm_first_plan = false\nallow_destroy_plan = false",
+    );
     let world = triggered(setup, "asks", "auto_apply = true\nauto_apply_run_trigger = false").start();
     world.queue_as("operator", "net", auto_apply()).await;
     for (name, state) in [("follows", "Applied"), ("asks", "Needs Confirmation")] {

@@ -179,14 +179,14 @@ def test_only_what_a_linked_account_wrote_itself_counts(team):
     assert "not linked to a Signalbox user" in team.say(number, "bot", "signalbox apply")
     team.forge.comment(number, "bot", "signalbox apply")
     team.forge.comment(number, ADA, "> signalbox apply\n\nShall I?")
-    assert "only as the first line" in team.say(number, ADA, "Looks good\nsignalbox apply")
+    assert "only if it is the whole comment" in team.say(number, ADA, "Looks good\nsignalbox apply")
     assert "`stagin` is not a workspace" in team.say(number, ADA, "signalbox apply stagin")
     assert "There is no option `-p`" in team.say(number, ADA, "signalbox apply -p staging")
     assert "not listed with this token" in team.say(number, ADA, "signalbox apply --shown 0123456789")
     assert "is merged" in team.say(number, ADA, "signalbox plan")
     run.expect("Needs Confirmation")
 
-    assert "Confirmed 1 workspace." in team.say(number, ADA, "`Signalbox apply`\r\n\r\nThanks!")
+    assert "Confirmed 1 workspace." in team.say(number, ADA, "`Signalbox apply`\r\n")
     assert "By comment on pull request" in run.ends("Applied").text()
     assert len(team.replies(number)) == 8
 

@@ -70,8 +70,9 @@ class Branch:
 
     def start(self, files, vcs="push = true", **workspaces):
         self.clone.push(files)
+        defaults = {"auto_apply": True, "confirm_first_plan": None}
         for name, settings in workspaces.items():
-            watch(self.daemon, name, self.clone.url, vcs, **{"auto_apply": True} | settings)
+            watch(self.daemon, name, self.clone.url, vcs, **defaults | settings)
         self.daemon.start()
         self.daemon.cli("vcs", "sync")
         for name in workspaces:
@@ -122,10 +123,72 @@ def test_an_undo_upstream_reaches_a_frozen_plan(daemon, signalbox, branch):
     assert "wner undid a change in the upstream workspace staging" in waiting.text()
 
 
+def test_a_later_push_does_not_apply_the_downstream_part_of_an_undone_release(daemon, signalbox, branch):
+    def both(size):
+        return {f"envs/{name}/main.tf": server(size) for name in ("staging", "prod")}
+
+    branch.start(both("good"), staging={}, prod={"depends_on": ["staging"]})
+    signalbox("workspace", "lock", "prod")
+    run_of(daemon, "staging", branch.push(both("bad"))).ends("Applied")
+    signalbox("run", "undo", "staging")
+    nth_run(daemon, "staging", 3).expect("Needs Confirmation").confirm().ends("Applied")
+    run_of(daemon, "staging", branch.push({"envs/staging/main.tf": server("good")})).ends("No Changes")
+
+    unrelated = run_of(daemon, "prod", branch.push({"envs/prod/db.tf": DATABASE}))
+    signalbox("workspace", "unlock", "prod")
+
+    assert "staging" in unrelated.expect("Needs Confirmation").text()
+
+
+def test_a_new_resource_does_not_hide_that_a_push_destroys_the_rest(daemon, branch):
+    branch.start({"envs/app/main.tf": DATABASE}, app={})
+
+    run_of(daemon, "app", branch.push({"envs/app/main.tf": server("new")})).waits_for("destroys-everything")
+
+
+def test_neither_earlier_consent_nor_a_hotfix_passes_the_stop_of_a_push(daemon, branch):
+    branch.start({"envs/app/main.tf": SIZED}, app={"auto_apply": False})
+    release = run_of(daemon, "app", branch.push({"envs/app/db.tf": DATABASE})).expect("Needs Confirmation")
+    earlier = daemon.run("app", "--auto-apply")
+
+    release.act("discard")
+
+    earlier.waits_for("auto-apply-paused").act("discard")
+    daemon.run("app", "--auto-apply", "--var", "size=large").waits_for("auto-apply-paused").act("discard")
+    daemon.run("app", "--auto-apply").ends("Applied")
+
+
+def test_a_user_who_may_only_plan_raises_no_flag(daemon, branch):
+    daemon.user("pat")
+    daemon.extra_config += 'team "devs" { members = ["pat"] }\n'
+    branch.start({"envs/app/main.tf": SIZED}, app={"access": {"devs": "plan"}})
+    tried = start(daemon, "pat", "app", "--var", "size=try").expect("Needs Confirmation")
+
+    Console(daemon, "pat")("run", "discard", tried.id)
+
+    run_of(daemon, "app", branch.push({"envs/app/db.tf": DATABASE})).ends("Applied")
+
+
+@pytest.mark.usefixtures("team")
+def test_an_undo_that_restores_a_hotfix_restores_its_flag(daemon, signalbox, branch):
+    branch.start({"envs/app/main.tf": SIZED, "envs/app/db.tf": ""}, app=OPS)
+    daemon.apply("app", "--var", "size=large")
+    bad = run_of(daemon, "app", branch.push({"envs/app/db.tf": DATABASE}))
+    bad.waits_for("hotfix").confirm().ends("Applied")
+
+    signalbox("run", "undo", "app")
+    assert "owner has already queued this undo" in Console(daemon, "bob")("change", "undo", bad.id)
+    nth_run(daemon, "app", 4).expect("Needs Confirmation").confirm().ends("Applied")
+
+    run_of(daemon, "app", branch.push({"envs/app/db.tf": ""})).waits_for("hotfix")
+
+
 def test_the_trigger_of_a_discarded_change_waits(daemon, signalbox, branch, tmp_path):
     gate = tmp_path / "gate"
     gate.touch()
-    reader = remote_state(daemon, "net") + 'resource "terraform_data" "db" { triggers_replace = local.net.id }\n'
+    reader = (
+        remote_state(daemon, "net") + 'resource "terraform_data" "db" { triggers_replace = local.net.id }\n'
+    )
 
     def net(version):
         return {"envs/net/main.tf": gated(gate, version) + 'output "id" { value = terraform_data.gate.id }\n'}
@@ -234,7 +297,9 @@ def test_every_list_has_the_same_status(daemon, signalbox, branch):
     assert {status(daemon, name)["currency"] for name in names} == {"up-to-date"}
     assert "undone by" not in signalbox("change", "show", commit[:8])
 
-    signalbox("state", "rollback", "a", str(daemon.json("state", "history", "a")["state_versions"][1]["serial"]))
+    signalbox(
+        "state", "rollback", "a", str(daemon.json("state", "history", "a")["state_versions"][1]["serial"])
+    )
     assert status(daemon, "a")["currency"] == "paused"
     assert "Up to date" not in page(daemon, "/app/acme/workspaces/a")
     assert "state replaced by owner" in page(daemon, "/app/acme/workspaces")
@@ -281,7 +346,9 @@ def test_a_crash_leaves_all_of_an_undo_or_none(daemon, branch):
         run_of(daemon, name, bad).ends("Applied")
     undos = "SELECT count(*) FROM runs WHERE options LIKE '%\"undoes\"%'"
     # The database refuses the last of the undo's runs, as a crash before it would.
-    daemon.sqlite(f"CREATE TRIGGER crash BEFORE INSERT ON runs WHEN ({undos}) = 5 BEGIN SELECT RAISE(ABORT, 'x'); END")
+    daemon.sqlite(
+        f"CREATE TRIGGER crash BEFORE INSERT ON runs WHEN ({undos}) = 5 BEGIN SELECT RAISE(ABORT, 'x'); END"
+    )
 
     daemon.cli("change", "undo", bad[:8], status=1)
 
@@ -308,7 +375,6 @@ def test_a_retry_does_not_replace_a_resource_twice(daemon, signalbox, tmp_path):
 
     nth_run(daemon, "app", 3).expect("Needs Confirmation")
     assert runs(daemon, "app")[-1]["replace-addrs"] == ["terraform_data.app"]
-
 
 
 @pytest.mark.usefixtures("team")
@@ -359,7 +425,9 @@ def test_approvals_carry_over_only_to_the_run_that_replaces_theirs(daemon):
 
     daemon.cli("run", "replan", first.id)
     second = nth_run(daemon, "app", 2).waits_for("needs-approval")
-    assert f"matches that of {first.id}, which it replaces, so it has the confirmation of ada" in second.text()
+    assert (
+        f"matches that of {first.id}, which it replaces, so it has the confirmation of ada" in second.text()
+    )
 
     daemon.workspace("app", {"main.tf": DATABASE}, backend_config={"lock": True}, **OPS)
     daemon.reload()

@@ -59,11 +59,11 @@ def test_a_discarded_replacement_stays_unapplied_when_its_plan_changes(daemon, s
 
     waiting = daemon.run("app").waits_for(PAUSED)
 
-    assert "auto-apply was paused by owner" in waiting.log()
-    assert "app (auto-apply paused by owner)" in signalbox("workspace", "list")
+    assert "owner stopped" in waiting.log()
+    assert "stopped by owner" in signalbox("workspace", "list")
     assert daemon.json("workspace", "show", "app")["auto_apply_pause"]["by"] == "owner"
     waiting.confirm().ends("Applied")
-    assert "paused" not in signalbox("workspace", "show", "app")
+    assert "flagged" not in signalbox("workspace", "show", "app").lower()
     (source / "main.tf").write_text(main("v2", "c"))
     daemon.run("app").ends("Applied")
 

@@ -108,7 +108,7 @@ def test_a_run_with_its_own_variables_ends_no_pause(daemon, signalbox, clone):
     start(daemon, clone, auto_apply=True)
     push(daemon, clone, main("v1")).ends("Applied")
     signalbox("freeze", "start", "app", "--reason", "Incident 42")
-    assert "is paused" in signalbox("run", "discard", push(daemon, clone, main("v2")).waits_for("frozen").id)
+    assert "flagged" in signalbox("run", "discard", push(daemon, clone, main("v2")).waits_for("frozen").id)
     signalbox("freeze", "end")
 
     daemon.run("app", "--var", "engine=v1").ends("No Changes")
@@ -116,7 +116,7 @@ def test_a_run_with_its_own_variables_ends_no_pause(daemon, signalbox, clone):
     assert "behind" in signalbox("workspace", "show", "app")
     push(daemon, clone, main("v2") + "# Unrelated\n").waits_for("auto-apply-paused")
     refusal = signalbox("change", "confirm", "latest", "--yes", status=1)
-    assert "auto-apply was paused by" in refusal
+    assert "owner stopped" in refusal
 
 
 def test_a_failed_hotfix_is_no_result_of_the_merge_that_it_displaced(daemon, signalbox, clone):
@@ -225,4 +225,4 @@ def test_a_push_that_waited_in_a_backup_is_planned_again(daemon, signalbox, clon
     daemon.start()
 
     nth_run(daemon, "app", 2).waits_for("restored")
-    assert "paused" not in signalbox("workspace", "show", "app")
+    assert "flagged" not in signalbox("workspace", "show", "app").lower()

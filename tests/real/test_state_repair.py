@@ -147,7 +147,7 @@ def test_mistakes_change_nothing_and_pause_nothing(daemon, signalbox):
     waiting_edit(daemon, "rm", "terraform_data.db")[0].act("discard")
 
     assert daemon.cli("state", "pull", "app").stdout == before
-    assert "paused" not in signalbox("workspace", "list")
+    assert " by " not in signalbox("workspace", "list")
 
 
 def test_a_state_is_repaired_although_no_plan_works(daemon, signalbox):

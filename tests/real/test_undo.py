@@ -118,7 +118,7 @@ def test_one_undo_with_one_approval_restores_three_stages(daemon, gitea, reposit
     assert ended["staging"]["applied-at"] <= ended["dev"]["applying-at"]
     restored = [[f"{name}-v1"] for name in STAGES]
     assert [inputs(daemon, name) for name in STAGES] == restored
-    assert all("auto-apply paused" in line for line in ada("workspace", "list").splitlines()[1:])
+    assert all("undone by" in line for line in ada("workspace", "list").splitlines()[1:])
     assert "behind" in ada("workspace", "show", "prod").lower()
 
     daemon.apply("dns")
@@ -131,7 +131,7 @@ def test_one_undo_with_one_approval_restores_three_stages(daemon, gitea, reposit
     for name in STAGES:
         run_of(daemon, name, revert).ends("No Changes")
         assert "up to date" in ada("workspace", "show", name).lower()
-    assert "paused" not in ada("workspace", "list")
+    assert " by " not in ada("workspace", "list")
     by_hand = write_files(tmp_path / "by-hand", FILES)
     for name in STAGES:
         directory = by_hand / "envs" / name

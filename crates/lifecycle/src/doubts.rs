@@ -117,13 +117,17 @@ impl Doubts {
                 && doubt.from < seq
                 && doubt.until.is_none_or(|until| seq < until);
             // A fix or a revert may have missed the downstream workspace's part of the commit.
-            let has_part = is_same_code
-                || own.all.iter().any(|own| own.until.is_none() && own.code.revision == doubt.code.revision);
+            let part =
+                own.all.iter().find(|own| own.until.is_none() && own.code.revision == doubt.code.revision);
+            let has_part = is_same_code || part.is_some();
+            // No one has decided on that part here, so every later run has it, until one succeeds.
+            let inherits_part = doubt.setback == Setback::Rejected
+                && part.is_some_and(|part| part.setback == Setback::Skipped);
             let spares_current_code = doubt.until.is_some()
                 && origins.is_some_and(|(one, other)| one == other)
                 && (doubt.setback == Setback::Skipped || !has_part);
             let suspicion = Suspicion { run: doubt.run, setback: doubt.setback, spares_current_code };
-            (is_same_code || was_queued_meanwhile).then_some(suspicion)
+            (is_same_code || was_queued_meanwhile || inherits_part).then_some(suspicion)
         })
     }
 }
@@ -171,6 +175,19 @@ mod tests {
             assert_eq!(spares(&doubts, 11, &bad), Some(is_spared));
             assert_eq!(doubts.about(12, &later, &superseded).next().unwrap().spares_current_code, is_spared);
         }
+    }
+
+    #[test]
+    fn run_after_the_fix_inherits_a_rejected_part_that_no_one_saw() {
+        let later = on("infra", "main", "later");
+        let is_doubted = |upstream, own| {
+            let mut doubts = failed(upstream);
+            doubts.record_success(20, Some("revert"));
+            doubts.about(30, &later, &failed(own)).any(|suspicion| !suspicion.spares_current_code)
+        };
+        assert!(is_doubted(Setback::Rejected, Setback::Skipped));
+        assert!(!is_doubted(Setback::Failed, Setback::Skipped));
+        assert!(!is_doubted(Setback::Rejected, Setback::Rejected));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::branch;
-use crate::flag::Flag;
+use crate::flag::{Concern, Flag};
 use crate::id::RunId;
 
 /// Something to report about a workspace.
@@ -104,8 +104,11 @@ pub fn of(Facts { flags, conditions, branch, has_succeeded, is_busy }: Facts) ->
     if let Some(branch::Status::Behind(commit)) = &branch {
         findings.push(Finding::Behind(commit.clone()));
     }
-    findings
-        .retain(|finding| !(is_destroyed && matches!(finding, Finding::Behind(_) | Finding::HookFailed(_))));
+    findings.retain(|finding| match finding {
+        Finding::Behind(_) | Finding::HookFailed(_) => !is_destroyed,
+        Finding::Flag(flag) => !is_destroyed || flag.kind.concern() == Concern::State,
+        _ => true,
+    });
     findings.sort_by_key(Finding::rank);
     let (summary, remark) = match (findings.first(), branch) {
         (Some(worst), _) => (worst.summary(), worst.remark()),

@@ -23,7 +23,7 @@ pub struct Summary {
     pub errored: bool,
     /// The resource counts.
     pub counts: Counts,
-    /// Whether the plan destroys every resource, even if it is not a destroy run.
+    /// Whether the plan destroys every resource that exists, whatever it adds, even if it is not a destroy run.
     pub destroys_all: bool,
     /// Whether the prior state has managed resources.
     pub had_resources: bool,
@@ -123,9 +123,13 @@ impl Summary {
             counts.count(&change.actions, change.importing.is_some(), is_move);
         }
         // Unchanged resources are listed too, as no-ops.
-        let mut managed = resource_changes.iter().filter(|resource| resource.mode != "data");
+        let mut existing = resource_changes.iter().filter(|resource| {
+            resource.mode != "data"
+                && resource.change.actions != ["create"]
+                && resource.change.importing.is_none()
+        });
         let destroys_all =
-            counts.destructions > 0 && managed.all(|resource| resource.change.actions == ["delete"]);
+            counts.destructions > 0 && existing.all(|resource| resource.change.actions == ["delete"]);
         // The prior state includes what the plan imports, and lacks what the refresh found deleted.
         let mut resources = Vec::new();
         prior_state.unwrap_or_default().flatten_into(&mut resources);
@@ -178,6 +182,17 @@ mod tests {
             summary(json!({ "resource_changes": changes })).counts.to_string(),
             "0 to add, 1 to change, 0 to destroy, 1 to forget, 2 to move"
         );
+    }
+
+    #[test]
+    fn new_resource_does_not_hide_that_all_others_go() {
+        let destroys_all = |other| {
+            summary(
+                json!({ "resource_changes": [resource("managed", "delete"), resource("managed", other)] }),
+            )
+            .destroys_all
+        };
+        assert_eq!(["create", "no-op", "update"].map(destroys_all), [true, false, false]);
     }
 
     #[test]

@@ -108,7 +108,9 @@ impl Circumstances<'_> {
         let success = success(run, self.rule, self.baseline);
         let planned = run.planned(run.basis());
         let is_of_variables = |flag: &&Flag| matches!(flag.kind, Kind::Variables | Kind::RoutineVariables);
-        let is_routine = flags.iter().filter(is_of_variables).any(|flag| !flag.holds(&planned));
+        // The Terraform CLI sends its variables with every upload.
+        let is_routine =
+            planned.is_new_upload || flags.iter().filter(is_of_variables).any(|flag| !flag.holds(&planned));
         if let Some(success) = success {
             flags.retain(|flag| !(self.has_shown(flag) && flag.is_ended_by(&planned, success)));
         }
@@ -154,18 +156,22 @@ impl Circumstances<'_> {
     fn stop(&self, flags: &mut Vec<Flag>) {
         let Self { run, happened, baseline, .. } = *self;
         let refusal = happened.by.user().and_then(|by| match happened.update.intent {
+            Intent::Refusal if run.created_by == by => Some((Kind::Withdrawn, by)),
             Intent::Refusal => Some((Kind::Stopped, by)),
             Intent::Undo => Some((Kind::Undone, by)),
             Intent::Displacement => None,
         });
         match (refusal, &run.options.undoes, happened.update.undecided) {
             // The user has thought better of an undo that has changed nothing.
-            (Some((Kind::Stopped, _)), Some(undoes), _) => {
+            (Some((Kind::Stopped | Kind::Withdrawn, _)), Some(undoes), _) => {
                 flags.retain(|flag| {
                     !(flag.kind == Kind::Undone && flag.run == Some(undoes.run) && flag.is_in_effect)
                 });
             }
             _ if !is_refusable(run) => {}
+            // A user who may only plan has tried something out.
+            (Some((Kind::Withdrawn, _)), ..)
+                if !(run.facts.queued_with_apply_right || run.has_launched_apply()) => {}
             (Some((kind, by)), ..) => flag::raise(flags, of_refusal(run, kind, by, happened.at, baseline)),
             (None, _, Some(warning)) => {
                 flag::raise(flags, Flag { subject: warning.to_owned(), ..self.own(Kind::Undecided) });
@@ -177,9 +183,10 @@ impl Circumstances<'_> {
     /// A user who may only plan has raised nothing by queueing the undo. Now someone has confirmed it.
     fn begin_undo(&self, flags: &mut Vec<Flag>) {
         let Some(undo) = of_remedy(self.run, self.undone) else { return };
-        let key = undo.key();
+        let undone = undo.run;
         flag::raise(flags, undo);
-        flags.iter_mut().filter(|flag| flag.key() == key).for_each(|flag| flag.is_in_effect = false);
+        let refusals = flags.iter_mut().filter(|flag| flag.run == undone && flag.kind.is_refusal());
+        refusals.for_each(|flag| flag.is_in_effect = false);
     }
 
     fn end_apply(&self, flags: &mut Vec<Flag>, effect: &ApplyEffect, of_variables: Kind) {
@@ -191,6 +198,12 @@ impl Circumstances<'_> {
             let stops = flags.iter_mut().filter(|flag| flag.run == Some(run.id) && flag.kind.is_refusal());
             stops.for_each(|flag| flag.is_in_effect = true);
         }
+        let names = &run.options.variable_names;
+        let with_variables = |kind| Flag { subject: names.join(" "), ..self.own(kind) };
+        // An undo restores the earlier run's variables, and so its hotfix.
+        if run.options.undoes.is_some() && !names.is_empty() {
+            flag::raise(flags, with_variables(of_variables));
+        }
         if !is_refusable(run) {
             return;
         }
@@ -201,13 +214,8 @@ impl Circumstances<'_> {
                 flag::raise(flags, Flag { by, reaches_downstream: true, ..self.own(Kind::OlderCode) });
             }
             Provenance::Uploaded => flag::raise(flags, self.own(Kind::Upload)),
-            // Without a source, the variables are a part of each upload.
-            _ if run.options.variable_names.is_empty()
-                || run.basis().is_some_and(|basis| basis.is_new_upload) => {}
-            Provenance::Current | Provenance::Other => {
-                let subject = run.options.variable_names.join(" ");
-                flag::raise(flags, Flag { subject, ..self.own(of_variables) });
-            }
+            _ if names.is_empty() => {}
+            Provenance::Current | Provenance::Other => flag::raise(flags, with_variables(of_variables)),
         }
     }
 }

@@ -65,6 +65,9 @@ pub struct UndoStep {
     pub stops: bool,
     /// The ID of the queued run.
     pub queued: Option<String>,
+    /// Who had queued that run before this request, if it was another user.
+    #[serde(default)]
+    pub queued_by: Option<String>,
     /// Why its run could not be queued, or the change could not be stopped there.
     pub error: Option<String>,
 }
@@ -79,9 +82,14 @@ impl UndoStep {
         };
         let others = (!self.also_undoes.is_empty())
             .then(|| format!("This also undoes {}.", text::listed(&self.also_undoes, "and")));
-        let stops = self.stops.then(|| "The change is stopped here, and auto-apply is paused.".to_owned());
+        let stops =
+            self.stops.then(|| "The change is stopped here, and the workspace is flagged.".to_owned());
         let error = self.error.as_ref().map(|error| format!("This failed: {error}."));
-        [others, stops, error].into_iter().flatten().fold(own, |all, sentence| format!("{all} {sentence}"))
+        let earlier = self.queued_by.as_ref().map(|by| format!("{by} has already queued this undo."));
+        [earlier, others, stops, error]
+            .into_iter()
+            .flatten()
+            .fold(own, |all, sentence| format!("{all} {sentence}"))
     }
 }
 

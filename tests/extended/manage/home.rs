@@ -172,7 +172,7 @@ async fn failed_apply_needs_attention_until_a_whole_run_succeeds() {
     assert!(status(&world, "reader").contains("Needs attention\n  Apply Errored"));
 
     std::fs::write(world.source("net").join("main.tf"), terraform::SIMPLE).unwrap();
-    world.auto_applies("net", "Applied").await;
+    ok(&world, "run start net --auto-apply --follow");
     assert_eq!(status_of(&world, "net").await, "Up to date");
     assert!(!status(&world, "reader").contains("Needs attention"));
 
@@ -180,7 +180,8 @@ async fn failed_apply_needs_attention_until_a_whole_run_succeeds() {
     let waiting = world.reaches(&world.queue("net").await, "Needs Confirmation").await;
     assert_eq!(status_of(&world, "net").await, "Behind");
     ok(&world, &format!("run discard {}", waiting.id));
-    assert_eq!(status_of(&world, "net").await, "Behind");
+    assert_eq!(status_of(&world, "net").await, "Flagged");
+    ok(&world, "run start net --auto-apply --follow");
     ok(&world, "run start net --destroy --auto-apply --follow");
     assert_eq!(status_of(&world, "net").await, "Destroyed");
     assert!(status(&world, "reader").contains("Applied  Destroy: Run by owner"));
@@ -229,7 +230,7 @@ async fn run_behind_another_change_is_listed() {
 }
 
 #[tokio::test]
-async fn paused_workspace_and_pool_without_agents_need_attention() {
+async fn flagged_workspace_and_pool_without_agents_need_attention() {
     let pool = format!("agent_pool \"edge\" {{\ntoken_sha256 = \"{}\"\n}}", "a".repeat(64));
     let world = Setup::new()
         .block(&pool)
@@ -246,9 +247,6 @@ async fn paused_workspace_and_pool_without_agents_need_attention() {
     })
     .await;
 
-    assert!(
-        text.contains("Paused  Auto-apply was paused by owner") && !text.contains("In progress"),
-        "{text}"
-    );
-    assert_eq!(status_of(&world, "net").await, "Paused");
+    assert!(text.contains("Flagged  owner stopped") && !text.contains("In progress"), "{text}");
+    assert_eq!(status_of(&world, "net").await, "Flagged");
 }

@@ -134,8 +134,9 @@ async fn filters_lists_diffs_states_and_retries_runs() {
         ("operation=destroy", false),
         ("user=reader", false),
     ] {
+        let page = reader.get(&format!("{NET}/runs?{filter}")).await.1;
         assert_eq!(
-            reader.get(&format!("{NET}/runs?{filter}")).await.1.contains(&run.id),
+            page.lines().any(|line| line.contains(&run.id) && !line.contains("Flagged")),
             is_found,
             "{filter}"
         );

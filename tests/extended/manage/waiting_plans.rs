@@ -82,7 +82,8 @@ async fn change_discard_names_runs_that_it_cannot_stop() {
     assert!(status == 1 && stderr.contains("signalbox change cancel chg-"), "{stderr}");
     let outcomes = Vec::from_iter(stdout.lines().map(|line| (&line[..1], line.contains("not discarded"))));
     assert_eq!(outcomes, [("b", false), ("a", true)], "{stdout}");
-    fails(&world, "owner", "change discard latest --yes", 1, "of a is Applying");
+    assert!(stdout.contains("the workspace is flagged"), "{stdout}");
+    assert!(ok(&world, "workspace list").contains("a (stopped by owner)"));
 }
 
 #[tokio::test]
@@ -99,14 +100,14 @@ async fn confirmations_cover_only_warnings_that_were_shown() {
     let (visitor, path) =
         (Visitor::sign_in(&world, "owner").await, format!("/app/acme/workspaces/net/runs/{}", run.id));
     let (status, html) = visitor.post(&format!("{path}/apply"), "warnings=").await;
-    assert!(status == 409 && html.contains("new warning") && html.contains("confirm_first_plan"), "{html}");
+    assert!(status == 409 && html.contains("new warning") && html.contains("confirmed yet"), "{html}");
     let keys = run.warning_keys().join(" ");
     assert!(html.contains(&format!("name=\"warnings\" value=\"{keys}\"")), "{html}");
 
     ok(&world, "freeze start net --reason incident");
     assert_eq!(visitor.post(&format!("{path}/override"), "code=frozen&reason=x").await.0, 409);
     let (status, _, stderr) = piped(&world, "operator", &format!("run confirm {}", run.id), "");
-    assert!(status == 0 && stderr.contains("confirm_first_plan"), "{stderr}");
+    assert!(status == 0 && stderr.contains("confirmed yet"), "{stderr}");
     assert_eq!(
         visitor.post(&format!("{path}/override"), &format!("code=frozen&reason=x&warnings={keys}")).await.0,
         303

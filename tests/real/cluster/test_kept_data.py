@@ -45,7 +45,7 @@ def test_dump_is_whole_and_its_plans_continue(daemon, postgres, forge, number):
         assert has(document(daemon, path), recorded), path
     assert {path: log(daemon, path) for path in answers["logs"]} == answers["logs"]
     assert [works(daemon, answers["tokens"][holder]) for holder in ("ada", "sam")] == [True, False]
-    assert "paused (" in daemon.cli("workspace", "list").stdout
+    assert "paused (stopped by" in daemon.cli("workspace", "list").stdout
     runs = {part: Run(daemon, id) for part, id in answers["runs"].items()}
     runs["waiting"].confirm().ends("Applied")
     assert daemon.outputs("waiting")["size"] == "large"

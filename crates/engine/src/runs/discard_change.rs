@@ -37,7 +37,13 @@ impl Engine {
             RunWrite::Refusal { run: run.id, intent: Intent::Refusal, by: caller.name(), at: self.now() };
         store.record_together(vec![flag]).await.map_err(Refusal::of_record)?;
         store.create(note).await?;
-        if run.state.is_final() && is_undecided { Ok(()) } else { Err(refusal) }
+        if run.state.is_final() && is_undecided {
+            return Ok(());
+        }
+        let state = run.state.name();
+        Err(Refusal::Conflict(format!(
+            "the run is {state}, but the workspace is flagged, so later plans here and downstream wait for a person"
+        )))
     }
 
     /// Whether the run is being applied, or has just been, so that its triggers may carry the change further.

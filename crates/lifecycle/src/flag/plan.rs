@@ -1,5 +1,7 @@
 //! Which flags hold a plan, and which its success ends.
 
+use jiff::Timestamp;
+
 use super::record::{Concern, Flag, Kind};
 use crate::id::RunId;
 use crate::revision::Provenance;
@@ -11,6 +13,8 @@ pub struct Planned {
     pub run: Option<RunId>,
     /// Its sequence number.
     pub seq: i64,
+    /// When it was queued.
+    pub queued_at: Timestamp,
     /// Who queued it.
     pub creator: String,
     /// Whether that user could apply then.
@@ -23,6 +27,8 @@ pub struct Planned {
     pub is_destroy: bool,
     /// Whether it is an undo or a repair, which apply none of the source's changes.
     pub is_remedy: bool,
+    /// Whether it was asked to replace or target resources.
+    pub names_resources: bool,
     /// The names of its own variables.
     pub variables: Vec<String>,
     /// Where its code came from.
@@ -53,10 +59,18 @@ impl Flag {
 
     /// Whether the user who raised it has taken the next step. Pipelines cancel their older runs, and deploy with variables.
     fn is_passed_by(&self, plan: &Planned) -> bool {
+        // Without a source, each upload comes with the variables that it needs.
+        if self.kind == Kind::RoutineVariables && plan.is_new_upload && plan.provenance == Provenance::Current
+        {
+            return true;
+        }
         let is_asked_for = plan.is_confirmed_in_advance || plan.is_new_upload;
+        // A hotfix, or a run from before the stop, is no change of mind about the code.
+        let is_for_code = plan.is_new_upload || (plan.variables.is_empty() && !plan.names_resources);
+        let is_later = self.seq < plan.seq && self.at <= plan.queued_at;
         let follows = match self.kind {
-            Kind::Stopped => is_asked_for,
-            Kind::ChangeStopped => is_asked_for && self.seq < plan.seq,
+            Kind::Withdrawn => is_asked_for,
+            Kind::Stopped | Kind::ChangeStopped => is_asked_for && is_for_code && is_later,
             Kind::Variables | Kind::RoutineVariables => {
                 self.subject.split(' ').all(|name| plan.variables.iter().any(|own| own == name))
             }
@@ -85,8 +99,6 @@ impl Flag {
 
 #[cfg(test)]
 mod tests {
-    use jiff::Timestamp;
-
     use super::*;
 
     fn flag(kind: Kind) -> Flag {
@@ -111,10 +123,25 @@ mod tests {
 
     #[test]
     fn confirmation_in_advance_passes_only_an_own_stop() {
-        assert_eq!(passed(&plan("bob", true)), [Kind::Stopped, Kind::ChangeStopped]);
+        assert_eq!(passed(&plan("bob", true)), [Kind::Stopped, Kind::Withdrawn, Kind::ChangeStopped]);
         assert_eq!(passed(&plan("ada", true)), []);
         assert_eq!(passed(&plan("bob", false)), []);
-        assert_eq!(passed(&Planned { seq: 5, ..plan("bob", true) }), [Kind::Stopped]);
+    }
+
+    #[test]
+    fn stop_of_a_push_is_passed_only_by_a_later_run_for_that_code() {
+        let own = plan("bob", true);
+        assert_eq!(passed(&Planned { seq: 5, ..own.clone() }), [Kind::Withdrawn]);
+        assert_eq!(passed(&Planned { queued_at: Timestamp::MIN, ..own.clone() }), [Kind::Withdrawn]);
+        assert_eq!(passed(&Planned { names_resources: true, ..own.clone() }), [Kind::Withdrawn]);
+        assert_eq!(passed(&Planned { variables: vec!["colour".to_owned()], ..own }), [Kind::Withdrawn]);
+    }
+
+    #[test]
+    fn new_upload_passes_the_variables_of_the_last_one() {
+        let upload = Planned { is_new_upload: true, ..plan("ada", false) };
+        assert_eq!(passed(&upload), [Kind::RoutineVariables]);
+        assert_eq!(passed(&Planned { provenance: Provenance::Uploaded, ..upload }), []);
     }
 
     #[test]

@@ -38,6 +38,8 @@ pub struct Flag {
 pub enum Kind {
     /// A user discarded or canceled the run.
     Stopped,
+    /// The same, and that user had queued it.
+    Withdrawn,
     /// A user stopped the run's change while the run could not be discarded.
     ChangeStopped,
     /// A user undid the run, or its change before it got here.
@@ -48,7 +50,7 @@ pub enum Kind {
     Undecided,
     /// The run applied variables of its own. The subject has their names, separated by spaces.
     Variables,
-    /// The same, after an apply of that user with those variables. A pipeline deploys this way, so it needs no attention.
+    /// The same, with an upload or after an apply of that user with those variables. Pipelines deploy this way.
     RoutineVariables,
     /// The run applied an upload, although the workspace has a source.
     Upload,
@@ -88,8 +90,9 @@ pub struct Upstream {
 
 impl Kind {
     /// Every variant.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::Stopped,
+        Self::Withdrawn,
         Self::ChangeStopped,
         Self::Undone,
         Self::OlderCode,
@@ -109,6 +112,7 @@ impl Kind {
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Stopped => "stopped",
+            Self::Withdrawn => "withdrawn",
             Self::ChangeStopped => "change-stopped",
             Self::Undone => "undone",
             Self::OlderCode => "older-code",
@@ -128,7 +132,7 @@ impl Kind {
     /// The entry in the catalog of a plan that shows it.
     pub const fn reason(self) -> ReasonKind {
         match self {
-            Self::Stopped | Self::Undone | Self::OlderCode => ReasonKind::Paused,
+            Self::Stopped | Self::Withdrawn | Self::Undone | Self::OlderCode => ReasonKind::Paused,
             Self::ChangeStopped => ReasonKind::Rejected,
             Self::Undecided => ReasonKind::Undecided,
             Self::Variables | Self::RoutineVariables | Self::Upload => ReasonKind::Hotfix,
@@ -142,9 +146,12 @@ impl Kind {
     /// What it puts in doubt.
     pub const fn concern(self) -> Concern {
         match self {
-            Self::Stopped | Self::ChangeStopped | Self::Undone | Self::OlderCode | Self::Undecided => {
-                Concern::Source
-            }
+            Self::Stopped
+            | Self::Withdrawn
+            | Self::ChangeStopped
+            | Self::Undone
+            | Self::OlderCode
+            | Self::Undecided => Concern::Source,
             Self::Variables | Self::RoutineVariables | Self::Upload => Concern::Hotfix,
             Self::StatePushed
             | Self::StateReplaced
@@ -162,7 +169,7 @@ impl Kind {
 
     /// Whether a user has said no to code.
     pub const fn is_refusal(self) -> bool {
-        matches!(self, Self::Stopped | Self::ChangeStopped | Self::Undone | Self::OlderCode)
+        matches!(self, Self::Stopped | Self::Withdrawn | Self::ChangeStopped | Self::Undone | Self::OlderCode)
     }
 }
 
@@ -191,7 +198,8 @@ impl Flag {
     /// Whether one action of a user has raised both, possibly in several workspaces.
     pub fn has_cause_of(&self, other: &Self) -> bool {
         let kinds = [self.kind, other.kind];
-        let are_stops = kinds.iter().all(|kind| matches!(kind, Kind::Stopped | Kind::ChangeStopped));
+        let are_stops =
+            kinds.iter().all(|kind| matches!(kind, Kind::Stopped | Kind::Withdrawn | Kind::ChangeStopped));
         let is_same_work = match self.change.zip(other.change) {
             Some((own, other)) => own == other,
             None => self.run == other.run && self.subject == other.subject,

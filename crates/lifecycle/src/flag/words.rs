@@ -8,7 +8,7 @@ impl Flag {
     /// What has happened, and what that means for a plan. Phrased to follow "because".
     pub fn warning(&self) -> String {
         let consequence = match self.kind {
-            Kind::Stopped | Kind::ChangeStopped | Kind::Undecided => {
+            Kind::Stopped | Kind::Withdrawn | Kind::ChangeStopped | Kind::Undecided => {
                 ", and this plan may have the same changes"
             }
             Kind::Undone => ", and this plan brings it back unless it has been reverted",
@@ -36,7 +36,7 @@ impl Flag {
     /// A few words for a list: `undone by bob`.
     pub fn label(&self) -> String {
         let words = match self.kind {
-            Kind::Stopped | Kind::ChangeStopped => "stopped",
+            Kind::Stopped | Kind::Withdrawn | Kind::ChangeStopped => "stopped",
             Kind::Undone => "undone",
             Kind::OlderCode => "rolled back",
             Kind::Variables | Kind::Upload => "hotfix",
@@ -54,8 +54,8 @@ impl Flag {
     /// What settles it, as sentences.
     pub const fn advice(&self) -> &'static str {
         match self.kind {
-            Kind::Stopped | Kind::ChangeStopped | Kind::Undecided => {
-                "Push a revert or a fix. If the change is wanted after all, start a run and confirm it."
+            Kind::Stopped | Kind::Withdrawn | Kind::ChangeStopped | Kind::Undecided => {
+                "Revert or fix the code. If the change is wanted after all, start a run and confirm it."
             }
             Kind::Undone | Kind::OlderCode => {
                 "Revert the change on the branch, or the next apply brings it back."
@@ -78,7 +78,7 @@ impl fmt::Display for Flag {
         let run = self.run.map_or_else(|| "a run".to_owned(), |run| run.to_string());
         let title = if subject.is_empty() { run.clone() } else { format!("\"{subject}\"") };
         match self.kind {
-            Kind::Stopped | Kind::ChangeStopped => write!(f, "{by} stopped {title}"),
+            Kind::Stopped | Kind::Withdrawn | Kind::ChangeStopped => write!(f, "{by} stopped {title}"),
             Kind::Undone => write!(f, "{by} undid {title}"),
             Kind::OlderCode => write!(f, "{by} applied older code in {run}"),
             Kind::Undecided => write!(f, "no one decided on the warning of {run} ({subject})"),

@@ -58,8 +58,9 @@ pub(super) async fn queue(on: InChange, request: AuthorizedRequest<UndoRequest>)
     let mut change = None;
     for part in parts.iter_mut().filter(|part| part.step.restores.is_some()) {
         if let Some(unfinished) = engine.unfinished_undo(&part.run).await? {
-            (change, part.step.queued) =
-                (change.or(unfinished.options.change), Some(unfinished.id.to_string()));
+            change = change.or(unfinished.options.change);
+            part.step.queued = Some(unfinished.id.to_string());
+            part.step.queued_by = Some(unfinished.created_by).filter(|by| *by != user.name());
         }
     }
     let change = change.unwrap_or_else(ChangeId::generate);
@@ -151,6 +152,7 @@ async fn parts(on: &InChange, names: Option<&[String]>) -> Result<Vec<Part>> {
             left_out: restoration.err(),
             stops: unapplied.iter().any(|other| !other.has_launched_apply() || other.state.is_final()),
             queued: None,
+            queued_by: None,
             error: None,
         };
         parts.push(Part { run, unapplied, step });
