@@ -97,7 +97,7 @@ async fn new_upload_resumes_auto_apply() {
     assert_eq!(world.client("operator").auto_apply_pauses().await.unwrap()[0].by, "operator");
     assert_eq!(world.client("stranger").auto_apply_pauses().await.unwrap(), []);
 
-    world.reaches(&run(CHANGED).await, "Applied").await;
+    world.reaches(&run(&format!("{}{CHANGED}", terraform::SIMPLE)).await, "Applied").await;
 
     assert_eq!(world.client("operator").auto_apply_pauses().await.unwrap(), []);
 }

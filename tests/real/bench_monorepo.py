@@ -90,9 +90,8 @@ class Installation:
     def running(self, workspaces: int, *, agent: bool = False, auto_apply: bool = False) -> Iterator[None]:
         with ExitStack() as stack:
             machine = Machine(self.directory / "machine", self.daemon) if agent else None
-            self._declare(
-                workspaces, {"auto_apply": auto_apply} | ({"agent_pool": "private"} if agent else {})
-            )
+            settings = {"auto_apply": auto_apply, "confirm_first_plan": False}
+            self._declare(workspaces, settings | ({"agent_pool": "private"} if agent else {}))
             self.server.take_module_downloads()
             stack.callback(self.daemon.stop)
             self.daemon.start()

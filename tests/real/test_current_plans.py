@@ -173,7 +173,7 @@ def test_a_merge_that_a_hotfix_displaced_is_applied_after_the_freeze(daemon, sig
     watch(daemon, "app", clone.url, PUSH, auto_apply=True)
     start(daemon)
     push(daemon, clone, main=SERVER.format("a")).ends("Applied")
-    assert "up to date" in signalbox("workspace", "show", "app")
+    assert "Up to date" in signalbox("workspace", "show", "app")
     signalbox("freeze", "start", "app", "--reason", "Incident 42")
     cache = 'resource "terraform_data" "cache" {}\n'
     merge = push(daemon, clone, main=SERVER.format("b"), cache=cache).waits_for("frozen")

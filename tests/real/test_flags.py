@@ -117,6 +117,7 @@ def test_an_undo_upstream_reaches_a_frozen_plan(daemon, signalbox, branch):
 
     signalbox("run", "undo", "staging")
     frozen.finished()
+    nth_run(daemon, "staging", 3).expect("Needs Confirmation").confirm().ends("Applied")
     signalbox("freeze", "end")
 
     waiting = nth_run(daemon, "prod", 3).waits_for("upstream-flagged")
@@ -137,7 +138,7 @@ def test_a_later_push_does_not_apply_the_downstream_part_of_an_undone_release(da
     unrelated = run_of(daemon, "prod", branch.push({"envs/prod/db.tf": DATABASE}))
     signalbox("workspace", "unlock", "prod")
 
-    assert "staging" in unrelated.expect("Needs Confirmation").text()
+    assert "staging" in unrelated.waits_for("upstream-not-applied").text()
 
 
 def test_a_new_resource_does_not_hide_that_a_push_destroys_the_rest(daemon, branch):
@@ -158,11 +159,59 @@ def test_neither_earlier_consent_nor_a_hotfix_passes_the_stop_of_a_push(daemon, 
     daemon.run("app", "--auto-apply").ends("Applied")
 
 
+def test_a_push_does_not_create_again_what_a_targeted_destroy_removed(daemon, branch):
+    branch.start({"envs/app/main.tf": DATABASE + server("small")}, app={})
+    destroy = daemon.run("app", "--destroy", "--target", "terraform_data.server")
+    destroy.waits_for("destroys-everything").confirm().ends("Applied")
+
+    assert attention(daemon) == {"app"}
+    run_of(daemon, "app", branch.push({"envs/app/notes.tf": "# Unrelated"})).waits_for("hotfix")
+
+
+def test_the_undo_of_a_hotfix_shows_the_stop_of_another_change(daemon, signalbox, branch):
+    branch.start({"envs/app/main.tf": SIZED}, app={"auto_apply": False})
+    daemon.apply("app", "--var", "size=large")
+    daemon.run("app").expect("Needs Confirmation").act("discard")
+
+    signalbox("run", "undo", "app")
+
+    nth_run(daemon, "app", 4).waits_for("auto-apply-paused")
+
+
+def test_a_targeted_run_does_not_hide_a_failed_plan(daemon):
+    source = daemon.workspace("app", {"main.tf": DATABASE})
+    daemon.start()
+    daemon.apply("app")
+    check = 'precondition {\ncondition = terraform_data.db.id == ""\nerror_message = "No."\n}'
+    (source / "broken.tf").write_text(
+        f'resource "terraform_data" "other" {{\nlifecycle {{\n{check}\n}}\n}}\n'
+    )
+    daemon.run("app").ends("Plan Errored")
+
+    daemon.run("app", "--target", "terraform_data.db").ends("No Changes")
+
+    assert status(daemon, "app")["currency"] == "unknown"
+
+
+def test_a_destroyed_workspace_holds_nothing_downstream(daemon, branch):
+    files = {f"envs/{name}/main.tf": server("v1") for name in ("staging", "prod")}
+    branch.start(files, staging={"auto_apply": False}, prod={"depends_on": ["staging"]})
+    stopped = run_of(daemon, "staging", branch.push({"envs/staging/db.tf": DATABASE}))
+    stopped.expect("Needs Confirmation").act("discard")
+
+    daemon.run("staging", "--destroy").expect("Needs Confirmation").confirm().ends("Applied")
+
+    assert status(daemon, "staging")["currency"] == "destroyed"
+    assert attention(daemon) == set()
+    daemon.apply("prod", "--replace", "terraform_data.server")
+
+
 def test_a_user_who_may_only_plan_raises_no_flag(daemon, branch):
     daemon.user("pat")
     daemon.extra_config += 'team "devs" { members = ["pat"] }\n'
     branch.start({"envs/app/main.tf": SIZED}, app={"access": {"devs": "plan"}})
-    tried = start(daemon, "pat", "app", "--var", "size=try").expect("Needs Confirmation")
+    tried = start(daemon, "pat", "app", "--var", "size=try")
+    wait_for("the plan", lambda: tried.status() == "planned")
 
     Console(daemon, "pat")("run", "discard", tried.id)
 
@@ -177,7 +226,7 @@ def test_an_undo_that_restores_a_hotfix_restores_its_flag(daemon, signalbox, bra
     bad.waits_for("hotfix").confirm().ends("Applied")
 
     signalbox("run", "undo", "app")
-    assert "owner has already queued this undo" in Console(daemon, "bob")("change", "undo", bad.id)
+    assert "owner has already queued this undo" in Console(daemon, "bob")("run", "undo", bad.id)
     nth_run(daemon, "app", 4).expect("Needs Confirmation").confirm().ends("Applied")
 
     run_of(daemon, "app", branch.push({"envs/app/db.tf": ""})).waits_for("hotfix")
@@ -297,9 +346,7 @@ def test_every_list_has_the_same_status(daemon, signalbox, branch):
     assert {status(daemon, name)["currency"] for name in names} == {"up-to-date"}
     assert "undone by" not in signalbox("change", "show", commit[:8])
 
-    signalbox(
-        "state", "rollback", "a", str(daemon.json("state", "history", "a")["state_versions"][1]["serial"])
-    )
+    signalbox("state", "rollback", "a", str(daemon.json("state", "history", "a")["states"][1]["serial"]))
     assert status(daemon, "a")["currency"] == "paused"
     assert "Up to date" not in page(daemon, "/app/acme/workspaces/a")
     assert "state replaced by owner" in page(daemon, "/app/acme/workspaces")

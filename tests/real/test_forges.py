@@ -275,7 +275,7 @@ def test_a_workspace_of_the_api_follows_its_vcs_repo(daemon, github):
     create("staging", speculative_enabled=False, file_triggers_enabled=False)
     first = github.clone.git("rev-parse", "HEAD")
     daemon.cli("vcs", "sync")
-    run_of(daemon, "prod", first).expect("Applied")
+    run_of(daemon, "prod", first).waits_for("first-plan").confirm().ends("Applied")
 
     second = github.clone.push({"templates/motd.txt": "Hello\n"})
     assert deliver(daemon, *github.delivery(), client["id"]) == 202

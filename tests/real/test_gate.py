@@ -152,7 +152,9 @@ def test_forgotten_resources_are_not_created_unattended(site, tmp_path):
         site.daemon.cli("state", "push", "app", tmp_path / "edited.tfstate")
 
     upload(lambda resources: resources)
-    site.push().expect("Applied")
+    run = site.push()
+    held(run, "state-replaced")
+    run.confirm().expect("Applied")
     upload(lambda resources: resources[1:])
     held(site.push(), "state-replaced")
 

@@ -148,7 +148,7 @@ def test_a_stopped_change_is_resumed_with_its_own_commit(daemon, signalbox, push
     later.act("discard")
 
     assert "a and c: retried" in signalbox("change", "retry", change, "--follow", status=4)
-    signalbox("change", "confirm", change, "--yes", "--follow")
+    signalbox("change", "confirm", change, "--yes", "--follow", "--include", "a")
 
     retry = nth_run(daemon, "c", 4).expect("Needs Confirmation")
     assert '"small" -> "large"' in retry.text()

@@ -113,7 +113,7 @@ def test_a_run_with_its_own_variables_ends_no_pause(daemon, signalbox, clone):
 
     daemon.run("app", "--var", "engine=v1").ends("No Changes")
 
-    assert "behind" in signalbox("workspace", "show", "app")
+    assert "behind" in signalbox("workspace", "show", "app").lower()
     push(daemon, clone, main("v2") + "# Unrelated\n").waits_for("auto-apply-paused")
     refusal = signalbox("change", "confirm", "latest", "--yes", status=1)
     assert "owner stopped" in refusal
@@ -184,9 +184,9 @@ def test_a_revert_supersedes_a_triggered_plan(daemon, signalbox, clone):
     push(daemon, clone, SERVER.format(1)).ends("No Changes")
 
     triggered.ends("Discarded")
-    assert "up to date" in signalbox("workspace", "show", "app")
+    assert "Up to date" in signalbox("workspace", "show", "app")
     daemon.apply("app", "--destroy")
-    assert "behind" in signalbox("workspace", "show", "app")
+    assert "behind" in signalbox("workspace", "show", "app").lower()
 
 
 def test_a_name_confirms_no_outdated_plan_and_latest_no_colleagues(daemon, signalbox):

@@ -114,8 +114,9 @@ def test_schedules_that_are_due_together_keep_their_order_behind_a_smoke_test(da
     hook = f'hook "smoke" {{\nwhen = "after_apply"\ncommand = "test -e {scratch}/healthy"\n}}\n'
     files = {"main.tf": resource("server", "1")}
     # The upstream workspace comes last by name and by age.
-    daemon.workspace("prod", files, SCHEDULE, auto_apply=True, depends_on=["staging"])
-    daemon.workspace("staging", files, SCHEDULE + hook, auto_apply=True)
+    unattended = {"auto_apply": True, "confirm_first_plan": False}
+    daemon.workspace("prod", files, SCHEDULE, depends_on=["staging"], **unattended)
+    daemon.workspace("staging", files, SCHEDULE + hook, **unattended)
     daemon.start()
     fire_schedules(daemon, 2)
     prod = nth_run(daemon, "prod", 1)

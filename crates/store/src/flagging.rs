@@ -155,22 +155,24 @@ impl Circumstances<'_> {
 
     fn stop(&self, flags: &mut Vec<Flag>) {
         let Self { run, happened, baseline, .. } = *self;
+        let withdrawal =
+            if run.planned(run.basis()).is_variant() { Kind::WithdrawnVariant } else { Kind::Withdrawn };
         let refusal = happened.by.user().and_then(|by| match happened.update.intent {
-            Intent::Refusal if run.created_by == by => Some((Kind::Withdrawn, by)),
+            Intent::Refusal if run.created_by == by => Some((withdrawal, by)),
             Intent::Refusal => Some((Kind::Stopped, by)),
             Intent::Undo => Some((Kind::Undone, by)),
             Intent::Displacement => None,
         });
         match (refusal, &run.options.undoes, happened.update.undecided) {
             // The user has thought better of an undo that has changed nothing.
-            (Some((Kind::Stopped | Kind::Withdrawn, _)), Some(undoes), _) => {
+            (Some((kind, _)), Some(undoes), _) if kind.is_stop() => {
                 flags.retain(|flag| {
                     !(flag.kind == Kind::Undone && flag.run == Some(undoes.run) && flag.is_in_effect)
                 });
             }
             _ if !is_refusable(run) => {}
             // A user who may only plan has tried something out.
-            (Some((Kind::Withdrawn, _)), ..)
+            (Some((Kind::Withdrawn | Kind::WithdrawnVariant, _)), ..)
                 if !(run.facts.queued_with_apply_right || run.has_launched_apply()) => {}
             (Some((kind, by)), ..) => flag::raise(flags, of_refusal(run, kind, by, happened.at, baseline)),
             (None, _, Some(warning)) => {
@@ -197,6 +199,12 @@ impl Circumstances<'_> {
         if self.rule == Rule::ApplySucceeded {
             let stops = flags.iter_mut().filter(|flag| flag.run == Some(run.id) && flag.kind.is_refusal());
             stops.for_each(|flag| flag.is_in_effect = true);
+        }
+        if run.facts.destroy && run.is_partial() {
+            flag::raise(flags, self.own(Kind::PartialDestroy));
+        } else if run.facts.destroy && self.rule == Rule::ApplySucceeded {
+            // No plan may ever follow here, and end them.
+            flags.iter_mut().for_each(|flag| flag.reaches_downstream = false);
         }
         let names = &run.options.variable_names;
         let with_variables = |kind| Flag { subject: names.join(" "), ..self.own(kind) };

@@ -8,13 +8,16 @@ use lifecycle::id::WorkspaceId;
 use lifecycle::revision::Provenance;
 use lifecycle::status::{self, Facts, Finding, Status};
 use store::{
-    ExecutionMode, PageRequest, Run, RunFilter, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
+    ExecutionMode, Operation, PageRequest, Run, RunFilter, Visibility, Workspace, WorkspaceFilter,
+    WorkspaceOrder,
 };
 use watcher_rules::Cursor;
 
 use crate::Watcher;
 
 const PAGE_SIZE: u32 = 5000;
+/// How many runs are searched for the last plan of the whole configuration.
+const MAX_SEARCHED: u32 = 50;
 
 type AllFacts = HashMap<WorkspaceId, Facts>;
 
@@ -118,10 +121,22 @@ impl Watcher {
         for batch in ids.chunks(500) {
             for (id, run) in store.current_runs(batch).await? {
                 all.entry(id).or_default().is_busy = !run.state.is_final();
-                add(all, id, condition_of(&run));
+                add(all, id, condition_of(&self.last_of_whole(run).await?));
             }
         }
         Ok(())
+    }
+
+    /// A partial run, or a destroy that was not applied, says nothing about the rest, so an earlier run speaks for it.
+    async fn last_of_whole(&self, current: Run) -> Result<Run, store::Error> {
+        let is_whole = |run: &Run| !run.is_partial() && (!run.facts.destroy || run.has_launched_apply());
+        if is_whole(&current) || matches!(current.state, State::PlanErrored(_)) {
+            return Ok(current);
+        }
+        let operations = Some(Operation::ALL.into_iter().filter(|one| *one != Operation::PlanOnly).collect());
+        let own = RunFilter { workspace: Some(current.workspace), operations, ..RunFilter::default() };
+        let newest = self.context.store().newest_runs(&own, PageRequest::first(MAX_SEARCHED)).await?;
+        Ok(newest.items.into_iter().find(is_whole).unwrap_or(current))
     }
 
     /// Adds what the repository and the drift checks show.

@@ -40,10 +40,10 @@ def connect(daemon, settings):
 
 
 def watch(daemon, name, url, vcs="push = true\npull_requests {}", ref="main", blocks="", **settings):
-    """With `auto_apply`, the first push is applied too. A setting of `None` is left out."""
+    """With auto-apply, the first push is applied too. A setting of `None` is left out."""
     blocks += f'source "git" {{\n{hcl_attributes({"url": url, "ref": ref})}}}\nvcs {{\n{vcs}\n}}\n'
     defaults = {"working_directory": f"envs/{name}"}
-    if settings.get("auto_apply"):
+    if settings.get("auto_apply") or "auto_apply_reviewed" in vcs:
         defaults["confirm_first_plan"] = False
     given = {key: value for key, value in (defaults | settings).items() if value is not None}
     daemon.workspace(name, blocks=blocks, **given)

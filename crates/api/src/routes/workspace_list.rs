@@ -61,8 +61,8 @@ impl List {
             let word = statuses.as_ref()?.iter().find(|word| word.trim_start_matches('!') == wanted)?;
             Some(*word == wanted)
         };
-        let (matches_held, with_attention) =
-            (matches("attention").or(matches("held")), matches("attention").is_some());
+        let matches_held = matches("attention").or(matches("held"));
+        let with_attention = matches("attention").is_some();
         let states = statuses.map(|words| words.into_iter().flat_map(status::states_with_status).collect());
         let owned = |words: Vec<&str>| words.into_iter().map(str::to_owned).collect::<Vec<_>>();
         let with = query.list("search[tags]").map(owned).unwrap_or_default();

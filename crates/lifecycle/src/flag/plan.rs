@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use super::record::{Concern, Flag, Kind};
 use crate::id::RunId;
 use crate::revision::Provenance;
+use crate::undo::Undone;
 
 /// A run with a plan, as far as flags depend on it.
 #[derive(Debug, Clone, Default)]
@@ -25,8 +26,10 @@ pub struct Planned {
     pub is_automatic: bool,
     /// Whether it destroys everything.
     pub is_destroy: bool,
-    /// Whether it is an undo or a repair, which apply none of the source's changes.
-    pub is_remedy: bool,
+    /// Whether it is a repair of the state, which applies none of the source's changes.
+    pub is_repair: bool,
+    /// For an undo, what it takes back.
+    pub undoes: Option<Undone>,
     /// Whether it was asked to replace or target resources.
     pub names_resources: bool,
     /// The names of its own variables.
@@ -46,15 +49,32 @@ pub enum Success {
     NoChanges,
 }
 
+impl Planned {
+    /// Whether it was asked for more, or less, than its code says. An upload comes with the variables that it needs.
+    pub fn is_variant(&self) -> bool {
+        !self.is_new_upload && (self.names_resources || !self.variables.is_empty())
+    }
+}
+
 impl Flag {
     /// Whether the plan shows this flag as a warning, and waits for a person.
     pub fn holds(&self, plan: &Planned) -> bool {
         match self.kind.concern() {
             Concern::State => !(self.kind == Kind::StateEdited && self.run.is_some() && self.run == plan.run),
             Concern::Source | Concern::Hotfix => {
-                !(plan.is_destroy || plan.is_remedy || self.is_passed_by(plan))
+                !(plan.is_destroy || plan.is_repair || self.is_taken_back_by(plan) || self.is_passed_by(plan))
             }
         }
+    }
+
+    /// An undo has warnings of its own about what it takes back. It has today's variables, and maybe today's code, so
+    /// the stop of another change concerns it.
+    fn is_taken_back_by(&self, plan: &Planned) -> bool {
+        plan.undoes.as_ref().is_some_and(|undone| {
+            let is_of_undone =
+                self.run == Some(undone.run) || self.change.is_some() && self.change == undone.change;
+            is_of_undone || !(self.kind.is_stop() || self.kind == Kind::Undecided)
+        })
     }
 
     /// Whether the user who raised it has taken the next step. Pipelines cancel their older runs, and deploy with variables.
@@ -66,11 +86,14 @@ impl Flag {
         }
         let is_asked_for = plan.is_confirmed_in_advance || plan.is_new_upload;
         // A hotfix, or a run from before the stop, is no change of mind about the code.
-        let is_for_code = plan.is_new_upload || (plan.variables.is_empty() && !plan.names_resources);
+        let is_for_code = !plan.is_variant();
         let is_later = self.seq < plan.seq && self.at <= plan.queued_at;
         let follows = match self.kind {
-            Kind::Withdrawn => is_asked_for,
-            Kind::Stopped | Kind::ChangeStopped => is_asked_for && is_for_code && is_later,
+            Kind::WithdrawnVariant => is_asked_for,
+            Kind::Withdrawn => is_asked_for && is_for_code,
+            Kind::Stopped | Kind::ChangeStopped | Kind::PartialDestroy => {
+                is_asked_for && is_for_code && is_later
+            }
             Kind::Variables | Kind::RoutineVariables => {
                 self.subject.split(' ').all(|name| plan.variables.iter().any(|own| own == name))
             }
@@ -123,18 +146,31 @@ mod tests {
 
     #[test]
     fn confirmation_in_advance_passes_only_an_own_stop() {
-        assert_eq!(passed(&plan("bob", true)), [Kind::Stopped, Kind::Withdrawn, Kind::ChangeStopped]);
+        let own = [
+            Kind::Stopped,
+            Kind::Withdrawn,
+            Kind::WithdrawnVariant,
+            Kind::ChangeStopped,
+            Kind::PartialDestroy,
+        ];
+        assert_eq!(passed(&plan("bob", true)), own);
         assert_eq!(passed(&plan("ada", true)), []);
         assert_eq!(passed(&plan("bob", false)), []);
     }
 
     #[test]
-    fn stop_of_a_push_is_passed_only_by_a_later_run_for_that_code() {
+    fn stop_is_passed_only_by_a_run_for_that_code_and_that_of_a_push_only_by_a_later_one() {
         let own = plan("bob", true);
-        assert_eq!(passed(&Planned { seq: 5, ..own.clone() }), [Kind::Withdrawn]);
-        assert_eq!(passed(&Planned { queued_at: Timestamp::MIN, ..own.clone() }), [Kind::Withdrawn]);
-        assert_eq!(passed(&Planned { names_resources: true, ..own.clone() }), [Kind::Withdrawn]);
-        assert_eq!(passed(&Planned { variables: vec!["colour".to_owned()], ..own }), [Kind::Withdrawn]);
+        for earlier in
+            [Planned { seq: 5, ..own.clone() }, Planned { queued_at: Timestamp::MIN, ..own.clone() }]
+        {
+            assert_eq!(passed(&earlier), [Kind::Withdrawn, Kind::WithdrawnVariant]);
+        }
+        assert_eq!(passed(&Planned { names_resources: true, ..own.clone() }), [Kind::WithdrawnVariant]);
+        assert_eq!(
+            passed(&Planned { variables: vec!["colour".to_owned()], ..own }),
+            [Kind::WithdrawnVariant]
+        );
     }
 
     #[test]

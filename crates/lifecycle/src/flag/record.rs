@@ -40,6 +40,8 @@ pub enum Kind {
     Stopped,
     /// The same, and that user had queued it.
     Withdrawn,
+    /// The same, and the run had variables, targets or replacements of its own.
+    WithdrawnVariant,
     /// A user stopped the run's change while the run could not be discarded.
     ChangeStopped,
     /// A user undid the run, or its change before it got here.
@@ -54,6 +56,8 @@ pub enum Kind {
     RoutineVariables,
     /// The run applied an upload, although the workspace has a source.
     Upload,
+    /// The run destroyed some resources, which the source still has.
+    PartialDestroy,
     /// A user pushed the state version in the subject, which has every address of the one before.
     StatePushed,
     /// The same, but it may lack resources, as a rollback may.
@@ -90,9 +94,10 @@ pub struct Upstream {
 
 impl Kind {
     /// Every variant.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 17] = [
         Self::Stopped,
         Self::Withdrawn,
+        Self::WithdrawnVariant,
         Self::ChangeStopped,
         Self::Undone,
         Self::OlderCode,
@@ -100,6 +105,7 @@ impl Kind {
         Self::Variables,
         Self::RoutineVariables,
         Self::Upload,
+        Self::PartialDestroy,
         Self::StatePushed,
         Self::StateReplaced,
         Self::StateEdited,
@@ -113,6 +119,7 @@ impl Kind {
         match self {
             Self::Stopped => "stopped",
             Self::Withdrawn => "withdrawn",
+            Self::WithdrawnVariant => "withdrawn-variant",
             Self::ChangeStopped => "change-stopped",
             Self::Undone => "undone",
             Self::OlderCode => "older-code",
@@ -120,6 +127,7 @@ impl Kind {
             Self::Variables => "variables",
             Self::RoutineVariables => "routine-variables",
             Self::Upload => "upload",
+            Self::PartialDestroy => "partial-destroy",
             Self::StatePushed => "state-pushed",
             Self::StateReplaced => "state-replaced",
             Self::StateEdited => "state-edited",
@@ -132,10 +140,14 @@ impl Kind {
     /// The entry in the catalog of a plan that shows it.
     pub const fn reason(self) -> ReasonKind {
         match self {
-            Self::Stopped | Self::Withdrawn | Self::Undone | Self::OlderCode => ReasonKind::Paused,
+            Self::Stopped | Self::Withdrawn | Self::WithdrawnVariant | Self::Undone | Self::OlderCode => {
+                ReasonKind::Paused
+            }
             Self::ChangeStopped => ReasonKind::Rejected,
             Self::Undecided => ReasonKind::Undecided,
-            Self::Variables | Self::RoutineVariables | Self::Upload => ReasonKind::Hotfix,
+            Self::Variables | Self::RoutineVariables | Self::Upload | Self::PartialDestroy => {
+                ReasonKind::Hotfix
+            }
             Self::StatePushed | Self::StateReplaced | Self::StateEdited => ReasonKind::StateReplaced,
             Self::IncompleteApply => ReasonKind::IncompleteApply,
             Self::PartialChange => ReasonKind::PartialChange,
@@ -148,11 +160,12 @@ impl Kind {
         match self {
             Self::Stopped
             | Self::Withdrawn
+            | Self::WithdrawnVariant
             | Self::ChangeStopped
             | Self::Undone
             | Self::OlderCode
             | Self::Undecided => Concern::Source,
-            Self::Variables | Self::RoutineVariables | Self::Upload => Concern::Hotfix,
+            Self::Variables | Self::RoutineVariables | Self::Upload | Self::PartialDestroy => Concern::Hotfix,
             Self::StatePushed
             | Self::StateReplaced
             | Self::StateEdited
@@ -169,7 +182,12 @@ impl Kind {
 
     /// Whether a user has said no to code.
     pub const fn is_refusal(self) -> bool {
-        matches!(self, Self::Stopped | Self::Withdrawn | Self::ChangeStopped | Self::Undone | Self::OlderCode)
+        self.is_stop() || matches!(self, Self::Undone | Self::OlderCode)
+    }
+
+    /// Whether a user has discarded or canceled something.
+    pub const fn is_stop(self) -> bool {
+        matches!(self, Self::Stopped | Self::Withdrawn | Self::WithdrawnVariant | Self::ChangeStopped)
     }
 }
 
@@ -197,9 +215,7 @@ impl Flag {
 
     /// Whether one action of a user has raised both, possibly in several workspaces.
     pub fn has_cause_of(&self, other: &Self) -> bool {
-        let kinds = [self.kind, other.kind];
-        let are_stops =
-            kinds.iter().all(|kind| matches!(kind, Kind::Stopped | Kind::Withdrawn | Kind::ChangeStopped));
+        let are_stops = self.kind.is_stop() && other.kind.is_stop();
         let is_same_work = match self.change.zip(other.change) {
             Some((own, other)) => own == other,
             None => self.run == other.run && self.subject == other.subject,

@@ -8,12 +8,15 @@ impl Flag {
     /// What has happened, and what that means for a plan. Phrased to follow "because".
     pub fn warning(&self) -> String {
         let consequence = match self.kind {
-            Kind::Stopped | Kind::Withdrawn | Kind::ChangeStopped | Kind::Undecided => {
-                ", and this plan may have the same changes"
-            }
+            Kind::Stopped
+            | Kind::Withdrawn
+            | Kind::WithdrawnVariant
+            | Kind::ChangeStopped
+            | Kind::Undecided => ", and this plan may have the same changes",
             Kind::Undone => ", and this plan brings it back unless it has been reverted",
             Kind::OlderCode => ", and this plan may bring back what that took away",
             Kind::Variables | Kind::RoutineVariables | Kind::Upload => ", so this plan may revert it",
+            Kind::PartialDestroy => ", so this plan may create them again",
             Kind::StatePushed | Kind::StateEdited => ", and the code may not match it",
             Kind::StateReplaced => ", so resources may exist that it lacks",
             Kind::IncompleteApply => ", so resources may exist that the state lacks",
@@ -36,10 +39,10 @@ impl Flag {
     /// A few words for a list: `undone by bob`.
     pub fn label(&self) -> String {
         let words = match self.kind {
-            Kind::Stopped | Kind::Withdrawn | Kind::ChangeStopped => "stopped",
+            Kind::Stopped | Kind::Withdrawn | Kind::WithdrawnVariant | Kind::ChangeStopped => "stopped",
             Kind::Undone => "undone",
             Kind::OlderCode => "rolled back",
-            Kind::Variables | Kind::Upload => "hotfix",
+            Kind::Variables | Kind::Upload | Kind::PartialDestroy => "hotfix",
             Kind::RoutineVariables => "variables",
             Kind::StatePushed | Kind::StateReplaced => "state replaced",
             Kind::StateEdited => "state repaired",
@@ -54,7 +57,11 @@ impl Flag {
     /// What settles it, as sentences.
     pub const fn advice(&self) -> &'static str {
         match self.kind {
-            Kind::Stopped | Kind::Withdrawn | Kind::ChangeStopped | Kind::Undecided => {
+            Kind::Stopped
+            | Kind::Withdrawn
+            | Kind::WithdrawnVariant
+            | Kind::ChangeStopped
+            | Kind::Undecided => {
                 "Revert or fix the code. If the change is wanted after all, start a run and confirm it."
             }
             Kind::Undone | Kind::OlderCode => {
@@ -64,6 +71,7 @@ impl Flag {
             Kind::StatePushed | Kind::StateReplaced | Kind::StateEdited | Kind::PartialChange => {
                 "Make the code match the state, and check the next plan."
             }
+            Kind::PartialDestroy => "Remove them from the source, or the next apply creates them again.",
             Kind::RoutineVariables => "A run without these variables would revert them.",
             Kind::IncompleteApply | Kind::Restored => "Import what the state lacks, and check the next plan.",
         }
@@ -78,7 +86,9 @@ impl fmt::Display for Flag {
         let run = self.run.map_or_else(|| "a run".to_owned(), |run| run.to_string());
         let title = if subject.is_empty() { run.clone() } else { format!("\"{subject}\"") };
         match self.kind {
-            Kind::Stopped | Kind::Withdrawn | Kind::ChangeStopped => write!(f, "{by} stopped {title}"),
+            Kind::Stopped | Kind::Withdrawn | Kind::WithdrawnVariant | Kind::ChangeStopped => {
+                write!(f, "{by} stopped {title}")
+            }
             Kind::Undone => write!(f, "{by} undid {title}"),
             Kind::OlderCode => write!(f, "{by} applied older code in {run}"),
             Kind::Undecided => write!(f, "no one decided on the warning of {run} ({subject})"),
@@ -87,6 +97,7 @@ impl fmt::Display for Flag {
                 write!(f, "{by} applied a value of {} that the source lacks", text::listed(&names, "and"))
             }
             Kind::Upload => write!(f, "{by} applied code in {run} that the source lacks"),
+            Kind::PartialDestroy => write!(f, "{by} destroyed resources in {run} that the source still has"),
             Kind::StatePushed => write!(f, "{by} pushed the state {subject}"),
             Kind::StateReplaced => {
                 write!(f, "{by} rolled the state back or removed resources from it in {subject}")
