@@ -141,6 +141,36 @@ def test_a_later_push_does_not_apply_the_downstream_part_of_an_undone_release(da
     assert "staging" in unrelated.waits_for("upstream-not-applied").text()
 
 
+def test_an_override_of_another_failure_does_not_pass_an_undo(daemon, signalbox, branch):
+    def both(size):
+        return {f"envs/{name}/main.tf": server(size) for name in ("staging", "prod")}
+
+    daemon.user("pat")
+    daemon.extra_config += 'team "devs" { members = ["pat"] }\n'
+    branch.start(both("good"), staging={}, prod={"depends_on": ["staging"], "access": {"devs": "read"}})
+    signalbox("workspace", "lock", "prod")
+    run_of(daemon, "staging", branch.push(both("bad"))).ends("Applied")
+    signalbox("run", "undo", "staging")
+    nth_run(daemon, "staging", 3).expect("Needs Confirmation").confirm().ends("Applied")
+    commit = branch.push({"envs/staging/broken.tf": "broken", "envs/prod/db.tf": DATABASE})
+    run_of(daemon, "staging", commit).ends("Plan Errored")
+    signalbox("workspace", "unlock", "prod")
+    urgent = run_of(daemon, "prod", commit).waits_for("upstream-failed")
+
+    signalbox("run", "override", urgent.id, "upstream-failed", "--reason", "Urgent", "--yes")
+
+    urgent.waits_for("upstream-flagged")
+    assert "upstream workspace staging" not in Console(daemon, "pat")("run", "show", urgent.id)
+
+
+def test_a_refresh_with_variables_is_a_hotfix(daemon, branch):
+    branch.start({"envs/app/main.tf": SIZED + 'output "size" { value = var.size }\n'}, app={})
+
+    daemon.apply("app", "--refresh-only", "--var", "size=large")
+
+    assert [flag["code"] for flag in status(daemon, "app")["flags"]] == ["hotfix"]
+
+
 def test_a_new_resource_does_not_hide_that_a_push_destroys_the_rest(daemon, branch):
     branch.start({"envs/app/main.tf": DATABASE}, app={})
 

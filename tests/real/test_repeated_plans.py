@@ -186,7 +186,7 @@ def test_a_revert_supersedes_a_triggered_plan(daemon, signalbox, clone):
     triggered.ends("Discarded")
     assert "Up to date" in signalbox("workspace", "show", "app")
     daemon.apply("app", "--destroy")
-    assert "behind" in signalbox("workspace", "show", "app").lower()
+    assert "Destroyed" in signalbox("workspace", "show", "app")
 
 
 def test_a_name_confirms_no_outdated_plan_and_latest_no_colleagues(daemon, signalbox):
@@ -225,4 +225,4 @@ def test_a_push_that_waited_in_a_backup_is_planned_again(daemon, signalbox, clon
     daemon.start()
 
     nth_run(daemon, "app", 2).waits_for("restored")
-    assert "flagged" not in signalbox("workspace", "show", "app").lower()
+    assert "stopped" not in signalbox("workspace", "show", "app")

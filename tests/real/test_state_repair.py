@@ -83,9 +83,7 @@ def test_edits_equal_bare_terraform(daemon, signalbox, terraform, moto, tmp_path
         assert not daemon.is_locked("app")
         assert runs(daemon, "next") == []
         assert 'module.app.terraform_data.web["a"]' in signalbox("search", "terraform_data.web")
-        assert (
-            "removed or moved resources in the state" in daemon.run("app").waits_for("state-replaced").text()
-        )
+        assert "owner repaired the state" in daemon.run("app").waits_for("state-replaced").text()
 
 
 def test_an_edit_shows_its_effect_and_obeys_rules_and_freezes(daemon, signalbox):

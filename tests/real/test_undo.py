@@ -301,7 +301,7 @@ def test_an_undo_restores_the_variables_of_the_earlier_run(daemon, signalbox):
     daemon.workspace("app", {"main.tf": variables + server("${var.image}")})
     daemon.start()
     daemon.apply("app", "--var", "image=v40", "--var", "key=secret")
-    after_secret = daemon.apply("app", "--var", "image=v41")
+    after_secret = daemon.run("app", "--var", "image=v41").waits_for("hotfix").confirm().ends("Applied")
     daemon.apply("app", "--var", "image=v42")
     daemon.run("app").expect("Needs Confirmation").act("discard")
 

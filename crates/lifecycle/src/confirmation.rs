@@ -166,6 +166,16 @@ impl Reason {
         format!("{} {subject}", self.kind().description().code)
     }
 
+    /// Its text for a timeline, whose readers may not be allowed to see other workspaces.
+    pub fn for_any_reader(&self) -> String {
+        match self {
+            Self::UpstreamFlag(..) | Self::UpstreamDoubt(..) | Self::Dependents(_) => {
+                self.kind().description().summary.to_owned()
+            }
+            _ => self.to_string(),
+        }
+    }
+
     /// Whether the warning concerns changes that a later plan would still make, but no longer warn of.
     pub const fn is_about_changes(&self) -> bool {
         match self {

@@ -208,8 +208,10 @@ impl Circumstances<'_> {
         }
         let names = &run.options.variable_names;
         let with_variables = |kind| Flag { subject: names.join(" "), ..self.own(kind) };
-        // An undo restores the earlier run's variables, and so its hotfix.
-        if run.options.undoes.is_some() && !names.is_empty() {
+        // An undo restores the earlier run's variables, and so its hotfix. A refresh writes them into outputs.
+        let keeps_variables =
+            run.options.undoes.is_some() || run.options.plan.refresh_only && run.options.state_edit.is_none();
+        if keeps_variables && !names.is_empty() {
             flag::raise(flags, with_variables(of_variables));
         }
         if !is_refusable(run) {

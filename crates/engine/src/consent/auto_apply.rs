@@ -105,7 +105,7 @@ pub(crate) fn note(
             Some(run.facts.consent.authority(&run.created_by) + &review.unwrap_or_default())
         }
         (Decision::Withheld(reason), _, State::NeedsConfirmation | State::PolicyChecked) => {
-            Some(format!("not auto-applied, because {reason}"))
+            Some(format!("not auto-applied, because {}", reason.for_any_reader()))
         }
         _ => None,
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use authz::Principal;
 use lifecycle::access::Action;
 use lifecycle::doubts::{Code, Doubts};
+use lifecycle::flag::Flag;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::readiness::{Relations, Tracking};
 use lifecycle::rollout::{self, Blocker, OrderedRun};
@@ -126,11 +127,18 @@ impl Context {
         let is_affected =
             |one: &Relations| !(one.blockers.is_empty() && one.suspicions.is_empty() && one.flags.is_empty());
         let releasable = Vec::from_iter(found.iter().filter(|(_, one)| is_affected(one)).map(|(id, _)| *id));
+        let changes =
+            HashMap::<_, _>::from_iter(planned.iter().map(|one| (one.run.id, one.run.options.change)));
         for (released, at) in self.waived(&releasable, Waiver::Order).await? {
             let relations = found.entry(released).or_default();
             relations.blockers.clear();
             relations.suspicions.clear();
-            relations.flags.retain(|(_, flag)| flag.at > at);
+            // An override names the run of its own change upstream, and no other stop or undo.
+            let change = changes.get(&released).copied().flatten();
+            let was_named = |flag: &Flag| {
+                flag.kind.is_stop() && change.is_some() && flag.change == change && flag.at <= at
+            };
+            relations.flags.retain(|(_, flag)| !was_named(flag));
         }
         Ok(found)
     }

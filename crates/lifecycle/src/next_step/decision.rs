@@ -89,7 +89,9 @@ pub(super) fn background(reason: &Reason, readiness: &Readiness) -> Option<Strin
         Reason::NoPermission | Reason::CreatorDistrusted => {
             Some(format!("It was not auto-applied, because {reason}."))
         }
-        Reason::Lapsed(by, cause) if readiness.warnings().any(|warning| warning.to_string() == *cause) => {
+        Reason::Lapsed(by, cause)
+            if readiness.warnings().any(|warning| warning.for_any_reader() == *cause) =>
+        {
             Some(format!("The confirmation of {by} no longer covers it."))
         }
         Reason::Lapsed(by, cause) => {

@@ -31,7 +31,7 @@ pub(super) fn of(run: &RunSnapshot, plan: &PlanSnapshot, reasons: &[Reason]) -> 
         return Standing::Absent;
     }
     let Decision::Withheld(withheld) = consent.decide(reasons) else { return Standing::Automatic };
-    let lapsed = |cause: &Reason| Standing::Lapsed { by: None, cause: cause.to_string() };
+    let lapsed = |cause: &Reason| Standing::Lapsed { by: None, cause: cause.for_any_reader() };
     // A queued apply cannot go back to waiting for approvals.
     if let Some(Reason::Unapproved(tally)) =
         reasons.iter().find(|reason| matches!(reason, Reason::Unapproved(_)))
@@ -66,7 +66,7 @@ pub(super) fn of(run: &RunSnapshot, plan: &PlanSnapshot, reasons: &[Reason]) -> 
 fn lapse(one: &Confirmation, run: &RunSnapshot, plan: &PlanSnapshot, reasons: &[Reason]) -> Option<String> {
     let (approvals, rules) = (&run.approvals, &run.controls.requirements);
     if let Some(warning) = reasons.iter().find(|reason| reason.is_warning() && !one.covers(reason)) {
-        return Some(warning.to_string());
+        return Some(warning.for_any_reader());
     }
     if plan.former_approvers.contains(&one.by) {
         return Some(format!("{} may no longer apply", one.by));
