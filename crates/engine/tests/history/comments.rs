@@ -50,8 +50,9 @@ impl World {
         let covered = if wording == Wording::Plan { BTreeSet::new() } else { self.covered(&pull, &command) };
         let warned = covered.iter().filter(|_| self.is_up()).filter_map(|run| self.find_run(*run));
         let warned = Vec::from_iter(warned.filter(|run| self.was_warned(run)).map(|run| run.id));
-        let shown = covered.iter().filter(|_| self.is_up() && command.contains("--shown"));
-        let shown = Vec::from_iter(shown.copied().filter(|run| self.shows_warning(*run)));
+        let shown = covered.iter().filter(|_| command.contains("--shown"));
+        // The forge shows Signalbox's comment even while the daemon is down.
+        let shown = Vec::from_iter(shown.copied().filter(|run| !self.is_up() || self.shows_warning(*run)));
         let outside = &mut *self.outside.lock();
         let remarks = &mut outside.forge.remarks;
         match comment {

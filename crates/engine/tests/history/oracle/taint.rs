@@ -117,10 +117,20 @@ impl Oracle {
             // A user has thought better of the undo.
             Some(undone) if is_refusal => self.taints.retain(|taint| taint.source != undone || taint.is_stop),
             Some(_) => {}
-            None if is_refusal => self.taint_stopped(outside, run.id),
+            None if is_refusal => {
+                // The user has decided on the plan's warning, so only the stop remains.
+                if entry.from.is_some_and(|from| from.waits_for_person()) {
+                    self.taints.retain(|taint| taint.source != run.id);
+                }
+                self.taint_stopped(outside, run.id);
+            }
             None if entry.to.waits_for_person() && has_warning => {
                 self.count("plans that waited for a warning about their code");
                 self.taint(&self.edits_of(outside, run.id), &[run.workspace], run.id, false);
+            }
+            // A person has confirmed the same plan with the same warning, in the run that this one repeats.
+            None if entry.why.as_ref().is_some_and(|why| why.contains("matching plan carries over")) => {
+                self.taints.retain(|taint| taint.source != run.id);
             }
             // An edit that has left the code is a new one if it returns.
             None if entry.to == State::NoChanges => {
