@@ -156,7 +156,9 @@ async fn filters_lists_diffs_states_and_retries_runs() {
     assert_eq!(owner.get(&download.replace(NET, APP)).await.0, 404);
 
     // Any user with plan access can retry a run that has no run variables.
-    let run = world.auto_applies("net", "Applied").await;
+    let run = world.auto_applies("net", "Needs Confirmation").await;
+    world.confirm(&run).await;
+    world.reaches(&run, "Applied").await;
     ok(&world, "run start net --auto-apply --follow --var size=large");
     let retry = format!("{NET}/runs/{}/retry", run.id);
     assert!(!reader.get(&format!("{NET}/runs/{}", run.id)).await.1.contains(&retry));
