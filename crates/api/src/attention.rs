@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use lifecycle::access::Action;
 use lifecycle::id::{OrganizationId, WorkspaceId};
 use lifecycle::status::Status;
-use store::Workspace;
+use store::{Visibility, Workspace};
 
 use crate::jsonapi::Result;
 use crate::reader::Reader;
@@ -13,7 +13,17 @@ use crate::reader::Reader;
 impl Reader {
     /// The status of each workspace that the user may read, by name.
     pub(crate) async fn statuses(&self, organization: OrganizationId) -> Result<Vec<(Workspace, Status)>> {
-        let mut all = Box::pin(self.api.watcher().statuses(&self.user.visible(organization))).await?;
+        self.statuses_of(organization, None).await
+    }
+
+    /// Like [`Self::statuses`], but only of these workspaces, if any are named.
+    pub(crate) async fn statuses_of(
+        &self,
+        organization: OrganizationId,
+        only: Option<Vec<WorkspaceId>>,
+    ) -> Result<Vec<(Workspace, Status)>> {
+        let wanted = only.map_or_else(|| self.user.visible(organization), Visibility::Workspaces);
+        let mut all = Box::pin(self.api.watcher().statuses(&wanted)).await?;
         all.retain(|(workspace, _)| {
             workspace.organization == organization && self.user.access(workspace).allows(Action::Read)
         });

@@ -219,15 +219,15 @@ pub(crate) async fn list(
         with_labels: true,
     };
     let number = wanted.page.parse().unwrap_or(1).max(1);
-    let (found, counts, interruptions, statuses, projects) = futures::try_join!(
+    let (found, counts, interruptions, projects) = futures::try_join!(
         client.workspaces(&filter, number, PAGE_SIZE),
         client.workspace_counts(),
         client.interruptions(),
-        client.workspace_statuses(),
         client.projects()
     )?;
     let pages = PageLinks::of(&found, |page| wanted.address(&organization, &wanted.show, page));
     let Page { items: workspaces, .. } = found;
+    let statuses = client.statuses_of(&workspaces).await?;
     page(&WorkspacesPage {
         frame: Layout::new(&visitor, &organization, "workspaces"),
         choices: choices(&organization, &wanted, &counts),

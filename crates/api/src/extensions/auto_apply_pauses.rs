@@ -14,10 +14,10 @@ pub(super) async fn list(
     request: AuthorizedRequest,
 ) -> Result<Plain<Vec<AutoApplyPause>>> {
     let only = one_workspace::of(&request)?;
-    let all = on.reader.statuses(on.id).await?;
-    let wanted = all.iter().filter(|(workspace, _)| only.is_none_or(|only| only == workspace.id));
-    let mut flagged =
-        Vec::from_iter(wanted.filter_map(|(workspace, status)| Some((workspace, status.flags().next()?))));
+    let all = on.reader.statuses_of(on.id, only.map(|id| vec![id])).await?;
+    let mut flagged = Vec::from_iter(
+        all.iter().filter_map(|(workspace, status)| Some((workspace, status.flags().next()?))),
+    );
     let settings =
         on.reader.api.engine().public_settings(&Vec::from_iter(flagged.iter().map(|one| one.0))).await?;
     flagged.retain(|(workspace, _)| settings.get(&workspace.id).is_some_and(auto_applies));

@@ -114,6 +114,7 @@ pub(crate) fn operations() -> Vec<Operation> {
             .to(workspace_notices::list),
         get("/api/signalbox/v1/organizations/{organization}/workspace-statuses", Visible)
             .summary("Lists whether each workspace is up to date, or why not.")
+            .parameters(&workspace_status::PARAMETERS)
             .to(workspace_status::list),
         get("/api/signalbox/v1/organizations/{organization}/auto-apply-pauses", Visible)
             .summary("Lists the workspaces in which a flag pauses auto-apply.")

@@ -6,7 +6,7 @@ use lifecycle::status::{self, Finding, Status};
 use store::Visibility;
 use wire::{WorkspaceFlag, WorkspaceStatus};
 
-use crate::jsonapi::Result;
+use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::{AuthorizedRequest, InOrganization, OnWorkspace, Plain};
 
 pub(super) async fn show(
@@ -18,8 +18,17 @@ pub(super) async fn show(
     Ok(Plain(shown(workspace.id, &status)))
 }
 
-pub(super) async fn list(on: InOrganization, _: AuthorizedRequest) -> Result<Plain<Vec<WorkspaceStatus>>> {
-    let all = on.reader.statuses(on.id).await?;
+pub(super) const PARAMETERS: [Parameter; 1] =
+    [Parameter::new("workspaces", "The IDs of the only workspaces to list, separated by commas.")];
+
+pub(super) async fn list(
+    on: InOrganization,
+    request: AuthorizedRequest,
+) -> Result<Plain<Vec<WorkspaceStatus>>> {
+    let only =
+        request.query.list("workspaces").map(|ids| ids.into_iter().map(str::parse).collect()).transpose();
+    let only = only.map_err(|_| ApiError::bad_parameter("workspaces", "not the IDs of workspaces"))?;
+    let all = on.reader.statuses_of(on.id, only).await?;
     Ok(Plain(all.iter().map(|(workspace, status)| shown(workspace.id, status)).collect()))
 }
 

@@ -90,9 +90,12 @@ impl Context {
         }
         let runs = self.store.runs_with(runs).await?;
         let ids = Vec::from_iter(runs.values().map(|run| run.workspace));
-        let workspaces = self.store.workspaces_with(&ids).await?;
         let flags = self.store.flags(&ids).await?;
         let upstream = self.upstream_flags(&ids).await?;
+        if !has_controls && flags.is_empty() && upstream.is_empty() {
+            return Ok(found);
+        }
+        let workspaces = self.store.workspaces_with(&ids).await?;
         for run in runs.values() {
             let Some((plan, workspace)) = run.plan.as_ref().zip(workspaces.get(&run.workspace)) else {
                 continue;

@@ -38,20 +38,15 @@ impl Context {
         let authorizer = self.authorizer();
         let config = &authorizer.config;
         let may_apply = |by: &String| self.access(Principal::parse(by), workspace).allows(Action::Apply);
-        approvals.overridden_rules.retain(|rule, by| {
-            may_apply(by)
-                && config
-                    .approvals
-                    .get(rule)
-                    .is_none_or(|rule| authorizer.is_in_any(by, &rule.override_teams))
-        });
-        approvals.overridden.retain(|freeze, by| {
-            may_apply(by)
-                && config
-                    .freezes
-                    .get(freeze)
-                    .is_none_or(|freeze| authorizer.is_in_any(by, &freeze.override_teams))
-        });
+        let counts = |by: &String, teams: Option<&Vec<String>>| {
+            may_apply(by) && teams.is_none_or(|teams| authorizer.is_in_any(by, teams))
+        };
+        approvals
+            .overridden_rules
+            .retain(|rule, by| counts(by, config.approvals.get(rule).map(|rule| &rule.override_teams)));
+        approvals
+            .overridden
+            .retain(|freeze, by| counts(by, config.freezes.get(freeze).map(|freeze| &freeze.override_teams)));
         approvals.fetch_overridden_by.take_if(|by| !may_apply(by));
     }
 
