@@ -22,9 +22,22 @@ pub struct Confinement {
     pub unreachable: Vec<PathBuf>,
     /// Recursively writable paths, which are visible even inside a hidden directory.
     pub writable: Vec<PathBuf>,
+    /// Shared directories such as `/tmp`, each replaced with a writable one of the step's own. Without mounts they are hidden.
+    /// Either way, the `visible` and `writable` paths inside them stay reachable.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replaced: Vec<Replacement>,
     /// Requires mounts (see [`can_mount`](crate::can_mount)); without them the step fails.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub relocated: Option<Relocation>,
+}
+
+/// Shows one directory in place of another.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Replacement {
+    /// The directory whose contents the step does not see.
+    pub shared: PathBuf,
+    /// The directory that it sees there.
+    pub own: PathBuf,
 }
 
 /// Shows a directory at a second path. A step whose working directory is below `from` starts at the matching path below `to`.

@@ -76,7 +76,7 @@ mod salvage;
 mod spec;
 mod standby;
 
-pub use confinement::{Confinement, Isolation, Relocation};
+pub use confinement::{Confinement, Isolation, Relocation, Replacement};
 pub use directory::{expendable, result_in, result_path, sync_together};
 pub use error::Error;
 pub use local::LocalExecutor;

@@ -6,16 +6,18 @@
 //!
 //! The sandbox combines three kernel features:
 //!
-//! - A mount namespace covers each hidden directory with an empty tmpfs, and bind-mounts visible paths into it.
+//! - A mount namespace covers each hidden directory with an empty tmpfs, and each replaced one with the step's own. It bind-mounts
+//!   visible paths into them.
 //! - Landlock restricts file access, and blocks signaling or inspecting outside processes. Without mounts it also hides
 //!   paths. Landlock has only allow rules, so a path is hidden by allowing its siblings at every level. Its ancestors
 //!   then cannot receive new entries, and those of a directory cannot be listed.
 //! - Administrative capabilities (loading modules, mounting, reading raw memory and so on) are dropped.
 
 mod mounts;
+mod rules;
 mod ssh_config;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::io;
@@ -24,24 +26,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitCode, Stdio};
 use std::sync::OnceLock;
 
-use landlock::{
-    ABI, Access as _, AccessFs, BitFlags, CompatLevel, Compatible as _, PathBeneath, PathFd, Ruleset,
-    RulesetAttr as _, RulesetCreatedAttr as _, Scope,
-};
 use rustix::thread::{CapabilitySet, CapabilitySets};
 
-use crate::confinement::{Confinement, Relocation};
+use self::mounts::resolve_ancestors;
+use crate::confinement::{Confinement, Relocation, Replacement};
 use crate::record::MARK;
-
-/// The newest Landlock ABI used for file access. The crate skips features that the kernel lacks.
-const LANDLOCK_ABI: ABI = ABI::V5;
-
-/// Devices that steps may use.
-const DEVICES: [&str; 7] =
-    ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty", "/dev/ptmx"];
-
-/// Directories under `/dev` that steps may use.
-const DEVICE_DIRECTORIES: [&str; 3] = ["/dev/pts", "/dev/shm", "/dev/fd"];
 
 /// Capabilities that root retains, so that scripts can manage files, switch users and bind ports without administering
 /// the host.
@@ -94,19 +83,20 @@ pub fn spawn(
         let confined = scope.spawn(|| {
             let mut command = Command::new(program);
             prepare(&mut command)?;
+            let links = mounts::links(confinement);
             let confinement = resolved(confinement);
             start_in_view(&mut command, &confinement)?;
             // In a container, even root may be unable to mount.
             let mounted = privileged && mounts::unshare().is_ok();
             if mounted {
-                mounts::build(&confinement)?;
+                mounts::build(&confinement, &links)?;
             } else if let Some(Relocation { to, .. }) = &confinement.relocated {
                 return Err(io::Error::other(format!(
                     "needs its directory mounted at {}, but mounting is not permitted: allow user and mount namespaces",
                     to.display()
                 )));
             }
-            restrict(&confinement, mounted)?;
+            rules::restrict(&confinement, mounted)?;
             drop_privileges()?;
             command.spawn()
         });
@@ -179,7 +169,9 @@ pub fn confine(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
         if first == PROBE {
             return enter_namespaces();
         }
-        let confinement = resolved(&serde_json::from_slice(first.as_encoded_bytes())?);
+        let named = serde_json::from_slice(first.as_encoded_bytes())?;
+        let links = mounts::links(&named);
+        let confinement = resolved(&named);
         let mut command = Command::new(arguments.next().ok_or_else(missing)?);
         start_in_view(&mut command, &confinement)?;
         let environment = deferred_environment();
@@ -188,8 +180,8 @@ pub fn confine(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
         let ssh_config = ssh_config::owned_by_root(&home);
         enter_namespaces()?;
         mounts::cover_with_copies(&ssh_config)?;
-        mounts::build(&confinement)?;
-        restrict(&confinement, true)?;
+        mounts::build(&confinement, &links)?;
+        rules::restrict(&confinement, true)?;
         drop_privileges()?;
         Err(command.args(&mut arguments).exec())
     };
@@ -236,113 +228,21 @@ fn resolved(confinement: &Confinement) -> Confinement {
     let resolve = |paths: &[PathBuf]| {
         paths.iter().map(|path| fs::canonicalize(path).unwrap_or_else(|_| path.clone())).collect()
     };
-    let Confinement { hidden, visible, unreachable, writable, relocated } = confinement;
+    let Confinement { hidden, visible, unreachable, writable, replaced, relocated } = confinement;
     Confinement {
         hidden: resolve(hidden),
         visible: resolve(visible),
         unreachable: resolve(unreachable),
         writable: resolve(writable),
+        replaced: Vec::from_iter(replaced.iter().map(|Replacement { shared, own }| Replacement {
+            shared: resolve_ancestors(shared),
+            own: own.clone(),
+        })),
         relocated: relocated.as_ref().map(|Relocation { from, to }| Relocation {
             from: resolve_ancestors(from),
             to: resolve_ancestors(to),
         }),
     }
-}
-
-/// Resolves symbolic links in the part of `path` that exists.
-fn resolve_ancestors(path: &Path) -> PathBuf {
-    fs::canonicalize(path).unwrap_or_else(|_| match (path.parent(), path.file_name()) {
-        (Some(parent), Some(name)) => resolve_ancestors(parent).join(name),
-        _ => path.to_owned(),
-    })
-}
-
-/// Applies the Landlock rules. `hidden` indicates that mounts already cover the hidden paths.
-fn restrict(confinement: &Confinement, hidden: bool) -> io::Result<()> {
-    let refused = |error: &dyn std::fmt::Display| io::Error::other(format!("can't be confined: {error}"));
-    let (read, all) = (AccessFs::from_read(LANDLOCK_ABI), AccessFs::from_all(LANDLOCK_ABI));
-    let mut rules = Ruleset::default()
-        .set_compatibility(CompatLevel::BestEffort)
-        .handle_access(all)
-        .and_then(|rules| rules.scope(Scope::Signal | Scope::AbstractUnixSocket))
-        .and_then(Ruleset::create)
-        .map_err(|error| refused(&error))?;
-    for (path, access) in allowed(confinement, hidden, read, all) {
-        // Skip paths that no longer exist.
-        let Ok(handle) = PathFd::new(&path) else { continue };
-        let of_file = AccessFs::from_file(LANDLOCK_ABI);
-        let access = if path.is_dir() { access } else { access & of_file };
-        rules = rules.add_rule(PathBeneath::new(handle, access)).map_err(|error| refused(&error))?;
-    }
-    rules.restrict_self().map(drop).map_err(|error| refused(&error))
-}
-
-/// Builds the Landlock rules as `(path, access)` pairs.
-fn allowed(
-    confinement: &Confinement,
-    hidden: bool,
-    read: BitFlags<AccessFs>,
-    all: BitFlags<AccessFs>,
-) -> Vec<(PathBuf, BitFlags<AccessFs>)> {
-    // Paths that no mount covers are excluded by allowing only their siblings.
-    let mut left_out: Vec<&Path> = vec![Path::new("/dev")];
-    if !hidden {
-        left_out.extend(confinement.hidden.iter().map(PathBuf::as_path));
-    }
-    let mut rules = Vec::new();
-    let mut allow = |path: &Path, access| {
-        for beside in paths_excluding(path, &left_out) {
-            rules.push((beside, access));
-        }
-    };
-    allow(Path::new("/"), read);
-    confinement.writable.iter().for_each(|path| allow(path, all));
-    // Writable paths inside a hidden directory need their own rules.
-    for path in &confinement.writable {
-        rules.push((
-            path.clone(),
-            if left_out.iter().any(|left| left.starts_with(path)) { read } else { all },
-        ));
-    }
-    rules.retain(|(path, _)| !left_out.iter().any(|left| left.starts_with(path) && *left != path.as_path()));
-    for path in &confinement.visible {
-        let is_inside = |left: &&Path| left.starts_with(path) && (*left != path || path.is_file());
-        let inside: Vec<&Path> = left_out.iter().copied().filter(is_inside).collect();
-        rules.extend(paths_excluding(path, &inside).into_iter().map(|part| (part, read)));
-    }
-    rules.extend(listable(&left_out).map(|directory| (directory.to_owned(), AccessFs::ReadDir.into())));
-    let device = AccessFs::ReadFile | AccessFs::WriteFile | AccessFs::IoctlDev | AccessFs::Truncate;
-    rules.extend(DEVICES.map(|path| (PathBuf::from(path), device)));
-    rules.extend(DEVICE_DIRECTORIES.map(|path| (PathBuf::from(path), all)));
-    rules
-}
-
-/// Returns the directories that contain only excluded files, and no excluded directory. Listing them reveals no content, and a
-/// source directory that holds the config file cannot be copied otherwise.
-fn listable<'a>(left_out: &[&'a Path]) -> impl Iterator<Item = &'a Path> {
-    // A path that does not exist may become a directory.
-    let (files, directories): (Vec<&Path>, Vec<&Path>) = left_out.iter().partition(|path| path.is_file());
-    // A rule applies to everything below its directory.
-    let is_apart =
-        |path: &&Path| directories.iter().all(|other| !other.starts_with(path) && !path.starts_with(other));
-    let outermost = files.into_iter().filter_map(|file| file.ancestors().skip(1).take_while(is_apart).last());
-    BTreeSet::from_iter(outermost).into_iter()
-}
-
-/// Returns paths that together cover all of `directory` except `left_out`.
-fn paths_excluding(directory: &Path, left_out: &[&Path]) -> Vec<PathBuf> {
-    if left_out.iter().any(|left| directory.starts_with(left)) {
-        return Vec::new();
-    }
-    let inside: BTreeSet<&Path> =
-        left_out.iter().copied().filter(|left| left.starts_with(directory)).collect();
-    if inside.is_empty() {
-        return vec![directory.to_owned()];
-    }
-    // Skip symlinks: each target either has its own rule or is excluded.
-    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-    let entries = entries.filter(|entry| entry.file_type().is_ok_and(|found| !found.is_symlink()));
-    entries.flat_map(|entry| paths_excluding(&entry.path(), left_out)).collect()
 }
 
 /// Drops all capabilities except [`RETAINED_CAPABILITIES`], for this thread and its children.
@@ -376,54 +276,11 @@ mod tests {
         let named = Confinement {
             hidden: vec![at("data")],
             visible: vec![at("data/not-there-yet")],
-            unreachable: Vec::new(),
             writable: vec![at("disk/../data")],
-            relocated: None,
+            ..Confinement::default()
         };
         let found = resolved(&named);
         assert_eq!((found.hidden, found.writable), (vec![at("disk/data")], vec![at("disk/data")]));
         assert_eq!(found.visible, named.visible);
-    }
-
-    /// Checks the rules, because no test may attempt these accesses.
-    #[test]
-    fn no_rule_grants_host_devices_or_system_writes() {
-        let (read, all) = (AccessFs::from_read(LANDLOCK_ABI), AccessFs::from_all(LANDLOCK_ABI));
-        let confinement = Confinement { writable: vec!["/tmp".into()], ..Confinement::default() };
-        for has_mounts in [true, false] {
-            let rules = allowed(&confinement, has_mounts, read, all);
-            let granted = |path: &str| -> BitFlags<AccessFs> {
-                rules
-                    .iter()
-                    .filter(|(rule, _)| Path::new(path).starts_with(rule))
-                    .map(|(_, access)| *access)
-                    .collect()
-            };
-            for device in ["/dev/sda", "/dev/nvme0n1", "/dev/mem"] {
-                assert!(granted(device).is_empty(), "{device}");
-            }
-            for file in
-                ["/etc/passwd", "/usr/bin/env", "/proc/sysrq-trigger", "/proc/sys/kernel/core_pattern"]
-            {
-                assert_eq!(granted(file), read, "{file}");
-            }
-        }
-    }
-
-    #[test]
-    fn excludes_path_by_listing_siblings() {
-        let directory = tempfile::tempdir().unwrap();
-        let at = |path: &str| directory.path().join(path);
-        for path in ["a/data/x", "a/b", "c"] {
-            fs::create_dir_all(at(path)).unwrap();
-        }
-        fs::write(at("file"), "").unwrap();
-        std::os::unix::fs::symlink("a/data", at("link")).unwrap();
-        let hidden = at("a/data");
-        let mut found = paths_excluding(directory.path(), &[&hidden]);
-        found.sort();
-        assert_eq!(found, [at("a/b"), at("c"), at("file")]);
-        assert_eq!(paths_excluding(&at("c"), &[&hidden]), [at("c")]);
-        assert!(paths_excluding(&at("a/data/x"), &[&hidden]).is_empty());
     }
 }

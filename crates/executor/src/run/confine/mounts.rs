@@ -1,10 +1,10 @@
 //! Builds a step's view of the file system in a private mount namespace.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::os::fd::AsRawFd as _;
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{Mode, OFlags, StatVfsMountFlags};
@@ -21,6 +21,7 @@ const NO_PRIVILEGES: MountFlags = MountFlags::NOSUID.union(MountFlags::NODEV);
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum View {
     Hidden,
+    Replaced,
     ReadOnly,
     Writable,
 }
@@ -61,30 +62,51 @@ pub(super) fn cover_with_copies(files: &BTreeMap<PathBuf, Vec<u8>>) -> io::Resul
     })
 }
 
-/// Mounts everything that `confinement`, whose paths are resolved, requires. Call [`unshare`] first.
-pub(super) fn build(confinement: &Confinement) -> io::Result<()> {
+/// The symbolic links on the way to the visible and writable paths, with their targets.
+pub(super) fn links(confinement: &Confinement) -> BTreeMap<PathBuf, PathBuf> {
+    let named = confinement.visible.iter().chain(&confinement.writable).flat_map(|path| path.ancestors());
+    let link = |path: &Path| {
+        Some((fs::canonicalize(path.parent()?).ok()?.join(path.file_name()?), fs::canonicalize(path).ok()?))
+    };
+    BTreeSet::from_iter(named).into_iter().filter(|path| path.is_symlink()).filter_map(link).collect()
+}
+
+/// Mounts everything that `confinement`, whose paths are resolved, requires, and restores the `links` that this covers. Call
+/// [`unshare`] first.
+pub(super) fn build(confinement: &Confinement, links: &BTreeMap<PathBuf, PathBuf>) -> io::Result<()> {
     let views = views(confinement);
     // Open all sources before a mount covers any of them.
     let mut sources = Vec::new();
     for (&path, &view) in &views {
-        sources.extend(open(path).map_err(cannot_mount(path))?.map(|source| (path, view, source)));
+        let replacement =
+            confinement.replaced.iter().find(|one| view == View::Replaced && one.shared == path);
+        let source = open(replacement.map_or(path, |one| &one.own)).map_err(cannot_mount(path))?;
+        sources.extend(source.filter(|_| path.exists()).map(|source| (path, view, source)));
     }
+    let has_mount_inside = |directory: &Path| {
+        views.iter().any(|(path, view)| *view != View::Hidden && path.starts_with(directory))
+    };
     let mut covers = Vec::new();
     for (path, view, source) in sources {
         let mounted = match (view, inherited(&views, path)) {
             (View::Hidden, Some(View::Hidden)) | (View::Writable, None | Some(View::Writable)) => Ok(()),
-            (View::Hidden, _) if path.is_dir() => {
+            (View::Hidden, Some(View::Replaced)) if !has_mount_inside(path) => Ok(()),
+            (View::Hidden, _) if source.metadata()?.is_dir() => {
                 covers.push(path);
-                mount("none", path, "tmpfs", NO_PRIVILEGES, Some(c"mode=0755,size=64k")).map_err(Into::into)
+                cover(path)
             }
             (View::Hidden, _) => mount_bind("/dev/null", path).map_err(Into::into),
             (View::ReadOnly, _) => bind(&source, path).and_then(|()| make_read_only(path)),
-            (View::Writable, _) => bind(&source, path),
+            (View::Writable | View::Replaced, _) => bind(&source, path),
         };
         mounted.map_err(cannot_mount(path))?;
     }
     if let Some(relocation) = &confinement.relocated {
         relocate(relocation, &views).map_err(cannot_mount(&relocation.to))?;
+    }
+    for (link, target) in links.iter().filter(|(link, _)| link.symlink_metadata().is_err()) {
+        let parent = link.parent().unwrap_or(link);
+        create_directory(parent).and_then(|()| symlink(target, link)).map_err(cannot_mount(link))?;
     }
     covers.into_iter().try_for_each(|path| make_read_only(path).map_err(cannot_mount(path)))?;
     // Hides the arguments of other processes, which can contain secrets. Only root may mount it.
@@ -94,12 +116,13 @@ pub(super) fn build(confinement: &Confinement) -> io::Result<()> {
 
 /// The view of each named path, parents first. Of several views of one path, the last in the list below wins.
 fn views(confinement: &Confinement) -> BTreeMap<&Path, View> {
-    let Confinement { hidden, visible, unreachable, writable, .. } = confinement;
+    let Confinement { hidden, visible, unreachable, writable, replaced, .. } = confinement;
     let blocked = unreachable.iter().filter(|path| !writable.iter().any(|given| path.starts_with(given)));
     let (directories, files): (Vec<_>, Vec<_>) = hidden.iter().chain(blocked).partition(|path| path.is_dir());
     let lists = [
         (directories, View::Hidden),
         (visible.iter().collect(), View::ReadOnly),
+        (replaced.iter().map(|one| &one.shared).collect(), View::Replaced),
         (writable.iter().collect(), View::Writable),
         (files, View::Hidden),
     ];
@@ -127,7 +150,32 @@ fn is_out_of_reach(kind: ErrorKind) -> bool {
     matches!(kind, ErrorKind::NotFound | ErrorKind::NotADirectory | ErrorKind::PermissionDenied)
 }
 
+/// Resolves symbolic links in the part of `path` that exists.
+pub(super) fn resolve_ancestors(path: &Path) -> PathBuf {
+    fs::canonicalize(path).unwrap_or_else(|_| match (path.parent(), path.file_name()) {
+        (Some(parent), Some(name)) => resolve_ancestors(parent).join(name),
+        _ => path.to_owned(),
+    })
+}
+
+/// A resolved path has no links, unless an earlier step has put one into a directory that replaces another.
+fn refuse_links(path: &Path) -> io::Result<()> {
+    let link = path.ancestors().find(|part| part.is_symlink());
+    link.map_or(Ok(()), |link| Err(io::Error::other(format!("{} has become a link", link.display()))))
+}
+
+fn create_directory(path: &Path) -> io::Result<()> {
+    refuse_links(path)?;
+    fs::create_dir_all(path)
+}
+
+fn cover(directory: &Path) -> io::Result<()> {
+    create_directory(directory)?;
+    Ok(mount("none", directory, "tmpfs", NO_PRIVILEGES, Some(c"mode=0755,size=64k"))?)
+}
+
 fn bind(source: &File, target: &Path) -> io::Result<()> {
+    refuse_links(target)?;
     if source.metadata()?.is_dir() {
         fs::create_dir_all(target)?;
     } else if !target.exists() {
