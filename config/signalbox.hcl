@@ -104,10 +104,10 @@ server {
   #encryption_key           = file("./encryption.key")
   #previous_encryption_keys = [env("OLD_KEY")]
 
-  # Isolate runs from the daemon and each other: "on" (as far as the kernel allows), "required" or "off".
+  # Isolate runs from the daemon and each other: "on", "required" (also from signals) or "off".
   isolation = "on"
-  #writable_paths = ["/srv/artifacts"] # in addition to the run's own files, /tmp and /var/tmp
-  #pass_env       = ["AWS_*"]          # the daemon's environment variables that its runs receive
+  #writable_paths = ["/srv/artifacts"] # in addition to the run's own files, and shared by all runs
+  #pass_env       = ["AWS_*"]          # the daemon's variables that its runs receive, with that cloud's files
 
   # Serve Prometheus metrics at /metrics. They need no token, and include workspace names.
   #metrics_listen = "127.0.0.1:9464"
@@ -276,7 +276,7 @@ workspace "network-prod" {
   #    comment         = true
   #    apply           = "off" # or "after_merge", for `signalbox apply` in a comment
   #    cancel_outdated = true
-  #    environment     = { AWS_PROFILE = "read-only" } # replaces the workspace's environment
+  #    environment     = { AWS_SHARED_CREDENTIALS_FILE = "/etc/aws/reader" } # replaces the workspace's
   #
   #    untrusted_authors  = ["dependabot[bot]"] # treated like forks
   #    untrusted_branches = ["renovate/*"]

@@ -1,4 +1,4 @@
-"""Fixtures. `tmp_path` is outside the system's temporary directory, so runs cannot write to it."""
+"""Fixtures. `tmp_path` is outside the system's temporary directory, so runs can read it."""
 
 import itertools
 import json
@@ -14,6 +14,7 @@ from harness.aws import Moto
 from harness.browser import Browser
 from harness.daemon import Daemon
 from harness.gitea import Gitea, Repository
+from harness.places import WITHOUT_MOUNTS
 from harness.registry import Keys, Registry
 from harness.tools import ENGINES, Engine
 
@@ -33,9 +34,7 @@ def daemon(tmp_path):
 def each_isolation(request, daemon):
     """Repeats the test with a daemon that cannot create namespaces, as in a container."""
     if request.param == "landlock":
-        script = 'echo 0 >/proc/sys/user/max_user_namespaces; exec "$@"'
-        daemon.prefix += ["unshare", "--map-current-user", "--keep-caps", "sh", "-ec", script, "sh"]
-        daemon.prefix += ["setpriv", "--inh-caps=-all", "--ambient-caps=-all"]
+        daemon.prefix += WITHOUT_MOUNTS
 
 
 @pytest.fixture

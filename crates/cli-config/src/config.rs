@@ -1,7 +1,7 @@
 //! The merged configuration.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use url::Url;
@@ -206,6 +206,12 @@ impl CliConfig {
     /// The `provider_installation` block.
     pub fn installation(&self) -> Option<&Installation> {
         self.installation.as_ref()
+    }
+
+    /// The absolute paths that it names, such as those of filesystem mirrors and `dev_overrides`.
+    pub fn paths(&self) -> Vec<PathBuf> {
+        let texts = self.settings.iter().flat_map(|(_, value)| value.texts());
+        texts.map(PathBuf::from).filter(|path| path.is_absolute()).collect()
     }
 
     /// Returns a warning for each ignored file or setting.

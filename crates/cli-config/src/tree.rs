@@ -25,6 +25,16 @@ impl Value {
         items.iter().map(|item| item.string(&format!("each element of {name}")).map(str::to_owned)).collect()
     }
 
+    /// The strings at any depth.
+    pub(crate) fn texts(&self) -> Vec<&str> {
+        match self {
+            Self::String(text) => vec![text],
+            Self::Scalar(_) => Vec::new(),
+            Self::List(items) => items.iter().flat_map(Self::texts).collect(),
+            Self::Object(object) => object.iter().flat_map(|(_, value)| value.texts()).collect(),
+        }
+    }
+
     pub(crate) fn block(&self, name: &str) -> Result<&Object, String> {
         match self {
             Self::Object(object) => Ok(object),

@@ -652,7 +652,11 @@ pub(crate) const HOOK: Schema = Schema {
         ),
         entry("command", "\"tflint\"").doc("string", "required", "A shell command"),
         entry("time_limit", "\"10m\"").doc("duration", "`\"10m\"`", "Until it is stopped"),
-        entry("pull_requests", "false").doc("bool", "`true`", "Whether pull request plans run it"),
+        entry("pull_requests", "false").doc(
+            "bool",
+            "none",
+            "`false` omits it from pull request plans; `true` gives its exports to a weaker environment",
+        ),
     ],
     blocks: &[],
 };

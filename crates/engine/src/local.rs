@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use authz::Authorizer;
-use config::{Config, IsolationMode, TokenDigest};
+use config::{Config, IsolationMode, Source, TokenDigest, WorkspaceConfig};
 use jiff::Timestamp;
 use lifecycle::StageError;
 use lifecycle::id::RunId;
@@ -16,11 +16,19 @@ use store::{Blobs, Store};
 /// The runner's settings in the config file. `hidden`: further files that runs must not read.
 pub(crate) fn machine_settings(config: &Config, hidden: &[PathBuf]) -> MachineSettings {
     let server = &config.server;
+    let directory = |workspace: &WorkspaceConfig| match workspace.source.as_ref()? {
+        Source::Directory { path } => Some(path.clone()),
+        Source::Git(_) => None,
+    };
     MachineSettings {
         isolation: server.isolation != IsolationMode::Off,
         writable_paths: server.writable_paths.clone(),
         pass_env: server.pass_env.clone(),
         hidden: hidden.iter().chain(&config.secret_files).cloned().collect(),
+        sources: config.workspaces.values().filter_map(directory).collect(),
+        config_directory: std::path::absolute(&config.file)
+            .ok()
+            .and_then(|file| Some(file.parent()?.to_owned())),
         provider_cache_bytes: server.provider_cache.then_some(server.provider_cache_size),
     }
 }

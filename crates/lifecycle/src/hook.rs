@@ -61,4 +61,7 @@ pub struct Hook {
     /// Whether runs of a pull request's code omit the hook.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub skips_pull_requests: bool,
+    /// Whether a run with the weaker environment for pull requests gets its exports.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub exports_to_pull_requests: bool,
 }

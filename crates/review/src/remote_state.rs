@@ -1,5 +1,7 @@
 //! The data sources through which a plan reads the outputs of another state.
 
+use std::path::{Path, PathBuf};
+
 use crate::json::Json;
 
 /// A `terraform_remote_state` or `tfe_outputs` data source, as it was read.
@@ -9,6 +11,8 @@ pub struct RemoteState {
     pub address: String,
     /// The organization and the workspace, unless the state is in an external backend.
     pub workspace: Option<(Option<String>, String)>,
+    /// The file, if the state is in the `local` backend. It may be relative to the root module.
+    pub file: Option<PathBuf>,
     /// The outputs, including sensitive ones.
     pub outputs: Json,
 }
@@ -36,6 +40,16 @@ impl RemoteState {
     pub(crate) fn of(address: &str, values: &Json) -> Self {
         let text = |value: &Json| if let Json::Text(text) = value { Some(text.clone()) } else { None };
         let (config, selected) = (values.member("config"), text(values.member("workspace")));
+        let file = (text(values.member("backend")).as_deref() == Some("local")).then(|| {
+            let setting =
+                |name, default: &str| text(config.member(name)).unwrap_or_else(|| default.to_owned());
+            match selected.as_deref() {
+                None | Some("default") => setting("path", "terraform.tfstate").into(),
+                Some(name) => Path::new(&setting("workspace_dir", "terraform.tfstate.d"))
+                    .join(name)
+                    .join("terraform.tfstate"),
+            }
+        });
         let workspace = match text(values.member("backend")).as_deref() {
             None => selected.map(|name| (text(values.member("organization")), name)),
             Some("remote" | "cloud") => {
@@ -48,7 +62,7 @@ impl RemoteState {
             }
             Some(_) => None,
         };
-        Self { address: address.to_owned(), workspace, outputs: values.member("outputs").clone() }
+        Self { address: address.to_owned(), workspace, file, outputs: values.member("outputs").clone() }
     }
 }
 

@@ -31,6 +31,8 @@ pub struct Summary {
     pub changed_outputs: Vec<String>,
     /// The other states that the plan has read.
     pub remote_states: Vec<RemoteState>,
+    /// The local state files that the plan has read, or that its apply will read.
+    pub state_files: Vec<std::path::PathBuf>,
 }
 
 #[derive(Deserialize)]
@@ -38,12 +40,12 @@ struct Plan<'a> {
     terraform_version: String,
     #[serde(default)]
     errored: bool,
-    #[serde(default)]
-    resource_changes: Vec<Resource>,
+    #[serde(default, borrow)]
+    resource_changes: Vec<Resource<'a>>,
     #[serde(default)]
     resource_drift: Vec<Drifted>,
-    #[serde(default)]
-    output_changes: BTreeMap<String, Change>,
+    #[serde(default, borrow)]
+    output_changes: BTreeMap<String, Change<'a>>,
     #[serde(borrow)]
     prior_state: Option<Node<'a>>,
 }
@@ -80,13 +82,16 @@ impl<'a> Node<'a> {
 }
 
 #[derive(Deserialize)]
-struct Resource {
+struct Resource<'a> {
     #[serde(default)]
     address: String,
     previous_address: Option<String>,
     #[serde(default)]
     mode: String,
-    change: Change,
+    #[serde(default, rename = "type")]
+    kind: String,
+    #[serde(borrow)]
+    change: Change<'a>,
 }
 
 #[derive(Deserialize)]
@@ -96,10 +101,12 @@ struct Drifted {
 }
 
 #[derive(Deserialize)]
-struct Change {
+struct Change<'a> {
     #[serde(default)]
     actions: Vec<String>,
     importing: Option<IgnoredAny>,
+    #[serde(borrow)]
+    after: Option<&'a RawValue>,
 }
 
 impl Summary {
@@ -143,14 +150,24 @@ impl Summary {
                 resource.mode == "data" && RemoteState::TYPES.contains(&resource.kind.as_str())
             })
             .filter_map(|resource| Some(RemoteState::of(&resource.address, &Json::of(resource.values?))));
+        let deferred = resource_changes
+            .iter()
+            .filter(|resource| resource.mode == "data" && resource.kind == RemoteState::TYPES[0]);
+        let deferred = deferred.filter_map(|resource| {
+            RemoteState::of(&resource.address, &Json::of(resource.change.after?)).file
+        });
+        let remote_states = Vec::from_iter(remote_states);
+        let state_files =
+            remote_states.iter().filter_map(|state| state.file.clone()).chain(deferred).collect();
         Ok(Self {
+            state_files,
             terraform_version,
             errored,
             counts,
             destroys_all,
             had_resources,
             changed_outputs: changed.map(|(name, _)| name).collect(),
-            remote_states: remote_states.collect(),
+            remote_states,
         })
     }
 }

@@ -15,6 +15,8 @@ use crate::run_files::{open_required, read_json, write_private};
 pub const READ_EXPORTS: &str = "read-exports";
 /// The variable that names a hook's file.
 pub(crate) const VARIABLE: &str = "SIGNALBOX_ENV";
+/// The pattern that protects all variables.
+pub(crate) const EVERY_NAME: &str = "*";
 const MAX_BYTES: usize = 64 << 10;
 
 /// Validates the file of a hook, and adds its variables to a JSON file that no hook can write. Ignores those
@@ -34,11 +36,13 @@ fn collect(file: &Path, collected: &Path, protected: &[String]) -> Result<(), St
         .map_err(StageError::Permanent)?
         .into_iter()
         .partition(|(name, _)| is_protected(name, protected));
+    let why = if protected.iter().any(|pattern| pattern == EVERY_NAME) {
+        "this plan has the environment for pull requests; if its code may have the value, set `pull_requests = true` in the hook"
+    } else {
+        "a hook cannot override the environment for pull requests"
+    };
     for name in ignored.keys() {
-        let _ = writeln!(
-            io::stderr(),
-            "Warning: the exported {name} is ignored, because a hook cannot override the environment for pull requests"
-        );
+        let _ = writeln!(io::stderr(), "Warning: the exported {name} is ignored, because {why}");
     }
     if exported.is_empty() {
         return Ok(());

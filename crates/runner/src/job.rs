@@ -1,4 +1,4 @@
-//! The input of a runner: everything that a stage needs, without paths of the machine that describes it.
+//! The input of a runner: everything that a stage needs, wherever it executes.
 //!
 //! These types hold secrets, so none implements `Debug`.
 
@@ -19,6 +19,7 @@ use versions::EngineSettings;
 
 use crate::checkouts::{Base, Part, PoolName};
 use crate::identity::IssuedToken;
+use crate::private_paths::DaemonPath;
 use crate::transfer::Snapshot;
 use crate::variables::Values;
 
@@ -40,6 +41,9 @@ pub struct JobSpec {
     pub schema_cache: bool,
     /// The stage's workload identity tokens.
     pub identity: Vec<IssuedToken>,
+    /// What an agent on the daemon's machine must hide from the run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub daemon_paths: Vec<DaemonPath>,
     /// The stage to execute.
     pub work: Work,
 }
@@ -255,6 +259,12 @@ pub struct Setup {
     /// The workspace's hooks.
     #[serde(default)]
     pub hooks: Vec<Hook>,
+    /// The workspace's directory source, which is the only one that the run may read.
+    #[serde(default)]
+    pub source: Option<PathBuf>,
+    /// The absolute paths among the config file's variables and arguments for the workspace.
+    #[serde(default)]
+    pub named_paths: BTreeSet<String>,
 }
 
 /// The workspace's environment variables and SSH key.

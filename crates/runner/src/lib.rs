@@ -12,7 +12,10 @@
 //! The daemon reads a local result where it is. An agent packs the same files into a [`transfer::JobResult`], which the daemon
 //! unpacks into its own directory of the run. [`protocol`] has their messages.
 
+mod advice;
+pub mod backups;
 pub mod checkouts;
+mod clouds;
 mod ended;
 pub mod exports;
 mod host;
@@ -24,6 +27,7 @@ pub mod mask;
 mod owner;
 mod prepare;
 pub mod printed_state;
+mod private_paths;
 pub mod protocol;
 pub mod replacements;
 pub mod reserve;
@@ -37,6 +41,7 @@ pub mod state_encryption;
 mod state_files;
 pub mod steps;
 pub mod supervisor;
+mod temporary;
 mod terraform;
 pub mod terragrunt;
 pub mod transfer;
@@ -44,13 +49,16 @@ pub mod variables;
 mod workdir;
 mod workdirs;
 
+pub use advice::isolation_advice;
+pub use clouds::withheld_credentials;
 pub use ended::Ended;
 pub use host::{HostEnvironment, is_network_variable};
 pub use log::{Log, StoredLog};
 pub use machine::{MachineSettings, Runner, provider_cache_dir};
 pub use mask::Mask;
 pub use owner::Owner;
-pub use prepare::{TERRAFORM_WORKSPACE, withheld_credentials};
+pub use prepare::TERRAFORM_WORKSPACE;
+pub use private_paths::DaemonPath;
 pub use run_dir::{RunDir, open_file, sealed_files};
 pub use secrets::Secrets;
 pub use stage_settings::StageSettings;

@@ -16,7 +16,7 @@ use crate::job::JobSpec;
 use crate::transfer::JobResult;
 
 /// The version of this release's agents, and the only one that its daemon accepts.
-pub const VERSION: &str = "8";
+pub const VERSION: &str = "9";
 /// The `detail` of the daemon's own 401 response. Any other comes from a proxy, and says nothing about the token.
 pub const UNAUTHORIZED: &str = "a valid token is required: Authorization: Bearer TOKEN";
 /// The header with [`VERSION`].

@@ -47,6 +47,21 @@ pub struct StageSettings {
     /// Patterns of the variable names that hooks cannot export.
     #[serde(default)]
     pub(crate) protected_variables: BTreeSet<String>,
+    /// What the run may read, although isolation would hide it.
+    #[serde(default)]
+    pub(crate) given: Given,
+    /// Other workspaces' files, as the stage starts.
+    #[serde(skip)]
+    pub(crate) private_paths: Vec<PathBuf>,
+}
+
+/// The paths that the operator has named for a run.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Given {
+    /// Those that the run can read, unless they are the daemon's own.
+    pub(crate) paths: BTreeSet<PathBuf>,
+    /// Those that it can read in a temporary directory, unless they are hidden for another reason.
+    pub(crate) inputs: BTreeSet<PathBuf>,
 }
 
 /// Arguments that follow from the workspace's settings.
@@ -97,6 +112,8 @@ impl StageSettings {
             hooks,
             has_machine_credentials: false,
             protected_variables: BTreeSet::new(),
+            given: Given::default(),
+            private_paths: Vec::new(),
         }
     }
 

@@ -234,7 +234,12 @@ fn write_config(dir: &TempDir, token: &str) -> anyhow::Result<Config> {
     }
     let host = DemoHost { token_sha256: TokenDigest::of(token).to_string() };
     let loaded = Config::load(&dir.path().join("signalbox.hcl"), &host);
-    Ok(loaded.map_err(|diagnostics| anyhow::anyhow!("{}", diagnostics.render(false)))?.config)
+    let mut config = loaded.map_err(|diagnostics| anyhow::anyhow!("{}", diagnostics.render(false)))?.config;
+    // It runs only its own code, and has no secrets.
+    if executor::Isolation::detect() == executor::Isolation::None {
+        config.server.isolation = config::IsolationMode::Off;
+    }
+    Ok(config)
 }
 
 /// The system host, with the digest of the demo's token added to the environment.

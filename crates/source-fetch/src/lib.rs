@@ -68,7 +68,7 @@ pub use fetch::fetch;
 pub use git::reference_error;
 pub use module_calls::may_download_modules;
 pub use module_files::{Dialect, in_merge_order, terraform_files};
-pub use own_data::find_own_data;
+pub use own_data::{find_own_data, is_own_data};
 pub use private_files::is_loaded_automatically;
 pub use remote::git_access;
 pub use report::{Commit, DetectedStorage, Digest, FetchReport, GitRef, Unit};

@@ -28,6 +28,15 @@ pub fn find_own_data(packed: impl Read) -> io::Result<Option<PathBuf>> {
     find_in_tar(Gunzip::new(packed), is_own_file)
 }
 
+/// Whether the file or directory at `path` is a backup or other data of Signalbox.
+pub fn is_own_data(path: &Path) -> bool {
+    if path.is_dir() {
+        return [DATABASE, BLOBS].iter().all(|name| path.join(name).exists());
+    }
+    let file = path.canonicalize().and_then(|path| files::open(&path)?.file());
+    file.and_then(|mut file| is_own_file(path, &mut file)).unwrap_or(false)
+}
+
 /// Whether this is a data directory, a copy of one, or an unpacked backup.
 pub(crate) fn is_own_directory(directory: &OwnedFd) -> bool {
     [DATABASE, BLOBS].iter().all(|name| statat(directory, *name, AtFlags::SYMLINK_NOFOLLOW).is_ok())

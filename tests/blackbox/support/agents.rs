@@ -167,6 +167,7 @@ impl Agent {
         let mut agent = command(&world.home());
         agent.envs(path.map(|path| ("PATH", path)));
         agent.args(["agent", "--address", address, "--name", name, "--data-dir"]).arg(&data_dir);
+        agent.arg("--writable-path").arg(world.path());
         agent.env("SIGNALBOX_AGENT_TOKEN", token).stdin(Stdio::null()).stderr(File::create(&log).unwrap());
         Self { child: agent.spawn().unwrap(), log, data_dir }
     }

@@ -200,6 +200,9 @@ impl Setup {
                 server.push(default);
             }
         }
+        if !self.server.iter().any(|setting| names(setting) == "writable_paths") {
+            server.push(format!("writable_paths = [{:?}]", self.path()));
+        }
         server.extend(self.server.iter().cloned());
         let indented: String = server.iter().map(|setting| format!("  {setting}\n")).collect();
         format!("server {{\n{indented}}}\n\n{}\n", self.blocks.join("\n\n"))

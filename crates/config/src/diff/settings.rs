@@ -601,13 +601,13 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
     } = workspace;
     // List the names, so that reordering hooks counts as a change.
     block.show("hooks", hooks.iter().map(|hook| &hook.name).collect::<Vec<_>>());
-    for Hook { name, when, command, time_limit, skips_pull_requests } in hooks {
+    for Hook { name, when, command, time_limit, skips_pull_requests, exports_to_pull_requests } in hooks {
         block.show(&format!("hook.{name}.when"), when);
         block.hide(&format!("hook.{name}.command"), command);
         block.duration(&format!("hook.{name}.time_limit"), Some(*time_limit));
         // Omit the default, so that the stored checksums of earlier releases still match.
-        if *skips_pull_requests {
-            block.show(&format!("hook.{name}.pull_requests"), false);
+        if *skips_pull_requests || *exports_to_pull_requests {
+            block.show(&format!("hook.{name}.pull_requests"), exports_to_pull_requests);
         }
     }
     block.show("project", project);

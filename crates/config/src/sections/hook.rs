@@ -30,8 +30,15 @@ pub(super) fn hooks(workspace: &Fields<'_>, context: &mut Context<'_>) -> Vec<Ho
             let issue = Issue::error(Code::InvalidValue, &node.span, "invalid `time_limit`: too short");
             context.report(issue.help("the minimum is \"1s\""));
         }
-        let skips_pull_requests = fields.optional("pull_requests", context) == Some(false);
-        Some(Hook { name: name?.to_owned(), when: when?, command: command?, time_limit, skips_pull_requests })
+        let pull_requests = fields.optional("pull_requests", context);
+        Some(Hook {
+            name: name?.to_owned(),
+            when: when?,
+            command: command?,
+            time_limit,
+            skips_pull_requests: pull_requests == Some(false),
+            exports_to_pull_requests: pull_requests == Some(true),
+        })
     });
     read.collect()
 }

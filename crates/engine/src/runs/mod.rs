@@ -20,4 +20,5 @@ mod settled;
 pub(crate) mod undo;
 pub(crate) mod undo_change;
 mod undo_losses;
+pub(crate) mod untrusted;
 pub(crate) mod upload;

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use authz::Principal;
-use config::PullRequestConfig;
 use lifecycle::PlanOptions;
 use lifecycle::access::Action;
 use lifecycle::id::{ConfigurationVersionId, RunId};
@@ -20,6 +19,7 @@ use crate::repositories::{Registry, Repository, Watch};
 use crate::runs::causing_push;
 use crate::runs::create::Prepared;
 use crate::runs::queue::Submission;
+use crate::runs::untrusted::restrict_for_pull_request;
 use crate::{Refusal, RunRequest};
 
 /// How long a run waits for a fetch of its repository.
@@ -99,20 +99,6 @@ pub(super) async fn prepare_current<'r>(
     draft.asked.progress.extend(report.await?);
     draft.report_as_repeat().await?;
     Ok((context.prepare(workspace, draft.settings, draft.asked, &draft.request).await?, guard))
-}
-
-/// Omits the hooks that are not for pull requests, and replaces the workspace's environment if pull requests have their own.
-pub fn restrict_for_pull_request(settings: &mut Settings, config: &PullRequestConfig) {
-    settings.hooks.retain(|hook| !hook.skips_pull_requests);
-    if let Some((plain, sensitive)) = &config.environment {
-        settings.replaced_environment =
-            settings.environment.keys().chain(settings.sensitive_environment.keys()).cloned().collect();
-        settings.api_environment.clear();
-        settings.has_weaker_environment = true;
-        settings.environment = plain.clone().into_iter().collect();
-        settings.sensitive_environment =
-            sensitive.iter().map(|(name, value)| (name.clone(), value.expose().clone())).collect();
-    }
 }
 
 impl Draft<'_> {

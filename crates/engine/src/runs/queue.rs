@@ -107,6 +107,7 @@ impl Context {
                 (None, None) => Some(self.current_configuration(workspace).await?),
                 (named, _) => named,
             };
+            self.restrict_upload(workspace, configuration_version, &mut settings).await?;
             let tasks = if asked.cause.is_assessment() {
                 TaskStages::NONE
             } else {

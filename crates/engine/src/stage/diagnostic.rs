@@ -22,14 +22,6 @@ const OLD_STATE: &str = "error marshaling prior state";
 const UPGRADE_HINT: &str = "The state may be from another version of a provider. Upgrade it with \
     `signalbox run start WORKSPACE --refresh-only --allow-empty-apply`, without targets, and plan again.";
 const LOCKED: &str = "Error acquiring the state lock";
-/// What providers and backends say when they find no credentials, and the variables that they would read.
-const NO_CREDENTIALS: [(&str, &str); 5] = [
-    ("no valid credential sources", "AWS_*"),
-    ("could not find default credentials", "GOOGLE_*"),
-    ("attempted to load application default credentials", "GOOGLE_*"),
-    ("unable to build authorizer", "ARM_*"),
-    ("error building arm config", "ARM_*"),
-];
 /// What git says when a server wants credentials, and it has none.
 const NO_GIT_LOGIN: &str = "could not read Username";
 /// The generic error that `terraform init` prints before the specific ones.
@@ -64,11 +56,28 @@ pub(super) async fn append_diagnostic(context: &Context, run: &Run, stage: Stage
         .workspace(run.workspace)
         .await
         .map_or_else(|_| "WORKSPACE".to_owned(), |workspace| workspace.name);
-    match of_log(context, run, stage).await {
-        Some(diagnostic) => match diagnostic.hint(&workspace) {
-            Some(hint) => format!("{}\n{hint}", diagnostic.append_to(&why)),
-            None => diagnostic.append_to(&why),
-        },
+    let Ok(log) = log::tail(context, run, stage).await else { return why };
+    explain(&why, &log, &workspace)
+}
+
+/// Adds the first error in the end of a log to `why`, and how to fix it.
+fn explain(why: &str, log: &str, workspace: &str) -> String {
+    let diagnostic = first(log);
+    let why = diagnostic.as_ref().map_or_else(|| why.to_owned(), |diagnostic| diagnostic.append_to(why));
+    // A hook's error has no form, but ends its output.
+    let error = || {
+        if diagnostic.is_some() {
+            why.clone()
+        } else {
+            log.lines().rev().take(2 * LAST_LINES).collect::<Vec<_>>().join(" ")
+        }
+    };
+    match diagnostic
+        .as_ref()
+        .and_then(|diagnostic| diagnostic.hint(workspace))
+        .or_else(|| runner::isolation_advice(&error()))
+    {
+        Some(hint) => format!("{why}\n{hint}"),
         None => why,
     }
 }
@@ -92,11 +101,6 @@ fn lacks_git_login(step: &str, log: &str) -> bool {
     (steps::is_download(step) || step == steps::PREPARE_UNIT) && unwrapped().contains(NO_GIT_LOGIN)
 }
 
-/// Returns the log's first error, or `None` if the log is unreadable.
-async fn of_log(context: &Context, run: &Run, stage: Stage) -> Option<Diagnostic> {
-    first(&log::tail(context, run, stage).await.ok()?)
-}
-
 impl Diagnostic {
     /// How to fix an error whose own advice does not apply to runs.
     fn hint(&self, workspace: &str) -> Option<String> {
@@ -107,15 +111,7 @@ impl Diagnostic {
                 "If the lock is stale, release it with `signalbox state force-unlock {workspace} {lock}`."
             ));
         }
-        if self.summary.contains(OLD_STATE) {
-            return Some(UPGRADE_HINT.replace("WORKSPACE", workspace));
-        }
-        let text = format!("{} {}", self.summary, self.detail.as_deref().unwrap_or_default()).to_lowercase();
-        let (_, pattern) = NO_CREDENTIALS.iter().find(|(phrase, _)| text.contains(phrase))?;
-        Some(format!(
-            "Runs do not inherit the machine's environment. Allow its credentials with `pass_env = [\"{pattern}\"]` in the \
-             server block, or `--pass-env` on an agent (docs/guides/cloud-credentials.md)."
-        ))
+        self.summary.contains(OLD_STATE).then(|| UPGRADE_HINT.replace("WORKSPACE", workspace))
     }
 
     /// Appends the summary and location to `why`, with the detail on the next line.
@@ -303,11 +299,14 @@ mod tests {
 
     #[test]
     fn missing_credentials_point_to_pass_env() {
-        let hint = |log| first(log).unwrap().hint("WORKSPACE").unwrap_or_default();
+        let hint = |log| explain("failed", log, "app");
         assert!(hint("Error: No valid credential sources found\n").contains("pass_env = [\"AWS_*\"]"));
         let google = "Error: Failed to get workspaces\n\ngoogle: could not find default\ncredentials.\n";
         assert!(hint(google).contains("GOOGLE_*"));
-        assert_eq!(hint(MISSING), "");
+        assert!(!hint(MISSING).contains("pass_env"));
+        assert!(
+            hint("Unable to locate credentials.\nsignalbox: the hook exited with 255\n").contains("AWS_*")
+        );
     }
 
     #[test]

@@ -1,6 +1,9 @@
 //! Describes a run's next execution to a runner.
 
+use std::collections::BTreeSet;
+
 use authz::new_token;
+use config::WorkspaceConfig;
 use lifecycle::StageError;
 use lifecycle::identity::Phase;
 use lifecycle::queue::Fetch;
@@ -13,7 +16,7 @@ use runner::transfer::Snapshot;
 use runner::variables::Values;
 use runner::{RunDir, TERRAFORM_WORKSPACE};
 use source_fetch::{FetchReport, GitRef};
-use store::{Object, Project, Run, Settings, Workspace};
+use store::{Object, Origin, Project, Run, Settings, Source, Workspace};
 use versions::Engine;
 
 use super::configuration::fetch_request;
@@ -40,7 +43,7 @@ pub(super) async fn fetch(
     let settings = settings_of(context, run)?;
     let take = fetch_request(context, run, workspace, &settings).await?;
     let fetch = job::Fetch { access: access(&settings), engine: settings.engine, take };
-    Ok(spec(context, run, Vec::new(), Work::Fetch(Box::new(fetch))))
+    spec(context, run, Vec::new(), Work::Fetch(Box::new(fetch))).await
 }
 
 pub(crate) async fn plan(
@@ -102,7 +105,7 @@ pub(crate) async fn plan(
         notes,
         module_login,
     };
-    Ok(spec(context, run, identity, Work::Plan(Box::new(plan))))
+    spec(context, run, identity, Work::Plan(Box::new(plan))).await
 }
 
 /// Builds an apply's job, and binds the workspace to the state that the plan used. `agent` holds the agent's name and
@@ -143,7 +146,7 @@ pub(crate) async fn apply(
         state_edit: run.options.state_edit.as_deref().cloned(),
         restore,
     };
-    Ok(spec(context, run, identity, Work::Apply(apply)))
+    spec(context, run, identity, Work::Apply(apply)).await
 }
 
 /// Repeats the gate's checks of the workspace, because time can pass between recording a launch and executing it.
@@ -156,14 +159,24 @@ fn note(agent: &str) -> String {
     format!("Agent: {}\n", text::escaped(agent))
 }
 
-fn spec(context: &Context, run: &Run, identity: Vec<IssuedToken>, work: Work) -> JobSpec {
+async fn spec(
+    context: &Context,
+    run: &Run,
+    identity: Vec<IssuedToken>,
+    work: Work,
+) -> Result<JobSpec, StageError> {
+    let daemon_paths = if run.facts.on_agent && !matches!(work, Work::Fetch(_)) {
+        context.runner.daemon_paths().await?
+    } else {
+        Vec::new()
+    };
     let config = context.config();
     let server = &config.server;
     let releases = |engine| {
         let config::EngineConfig { install, mirror, key } = config.engine(engine);
         Releases { install, mirror, key }
     };
-    JobSpec {
+    Ok(JobSpec {
         run: run.id,
         workspace: run.workspace,
         beside: run.entry().bypasses_queue,
@@ -180,8 +193,9 @@ fn spec(context: &Context, run: &Run, identity: Vec<IssuedToken>, work: Work) ->
         },
         schema_cache: server.schema_cache,
         identity,
+        daemon_paths,
         work,
-    }
+    })
 }
 
 pub(crate) fn settings_of(context: &Context, run: &Run) -> Result<Settings, StageError> {
@@ -217,7 +231,27 @@ async fn setup(
         hostname_aliases: context.config().server.hostname_aliases.clone(),
         token,
         hooks: settings.hooks.clone(),
+        source: match &settings.source {
+            Some(Source::Directory { path }) => Some(path.clone()),
+            Some(Source::Git { .. }) | None => None,
+        },
+        named_paths: context
+            .config()
+            .workspaces
+            .get(&workspace.name)
+            .filter(|_| workspace.origin == Origin::ConfigFile)
+            .map(named_paths)
+            .unwrap_or_default(),
     })
+}
+
+/// The absolute paths among a block's variables and the arguments of its commands.
+fn named_paths(block: &WorkspaceConfig) -> BTreeSet<String> {
+    let options = &block.command_options;
+    let values =
+        block.variables.values().chain(options.backend_config.values()).filter_map(|value| value.as_str());
+    let files = options.var_files.iter().chain(&options.backend_config_files).map(String::as_str);
+    values.chain(files).filter(|text| text.starts_with('/')).map(str::to_owned).collect()
 }
 
 /// Warns of each run variable that a priority set overrides. A warning is formatted like Terraform's, so that a review lists it.

@@ -22,6 +22,7 @@ mod provenance;
 mod provider_schemas;
 mod recover;
 mod reviewed;
+mod stale_states;
 mod verify;
 
 pub(crate) use apply::conclude_late;

@@ -15,7 +15,7 @@ use super::configuration::store_configuration;
 use super::diagnostic::append_module_advice;
 use super::plan_files::{make_durable, read_plan};
 use super::reviewed;
-use super::{ancestry, basis, changed_versions, inputs, provenance, verify};
+use super::{ancestry, basis, changed_versions, inputs, provenance, stale_states, verify};
 use crate::consent::of_plan::approvals_of;
 use crate::context::Context;
 use crate::logs::secrets;
@@ -85,7 +85,12 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     let mut notes = Vec::new();
     let mut target = None;
     if outcome != PlanOutcome::Failed {
-        match verify::plan(context, run, workspace, outcome).await {
+        let state_files = plan.as_ref().map_or(&[][..], |plan| &plan.file.state_files);
+        let verified = async {
+            stale_states::check(context, run, workspace, state_files).await?;
+            verify::plan(context, run, workspace, outcome).await
+        };
+        match Box::pin(verified).await {
             Err(StageError::Permanent(refusal)) => (outcome, why) = (PlanOutcome::Failed, Some(refusal)),
             verified => target = verified?,
         }

@@ -180,6 +180,8 @@ impl World {
                     writable_paths: Vec::new(),
                     pass_env: Vec::new(),
                     hidden: Vec::new(),
+                    sources: std::collections::BTreeSet::new(),
+                    config_directory: None,
                     provider_cache_bytes: None,
                 },
                 executor,

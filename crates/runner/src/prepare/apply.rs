@@ -9,7 +9,7 @@ use versions::Engine;
 use super::commands::Commands;
 use super::hooks::{Hooks, connect_exports};
 use super::restore::{self, Prepared};
-use super::{confinement, install, passed, schemas, state_edit, unit};
+use super::{confinement, install, schemas, setup, state_edit, unit};
 use crate::job::{Apply, JobSpec};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -35,16 +35,13 @@ pub(super) async fn apply(
                 unit::resolve_root(&mut settings, &run_dir)?;
             }
             identity::provide(&job.identity, &run_dir, &mut settings.environment)?;
-            if settings.has_machine_credentials {
-                passed::provide(runner, owner, &run_dir, &mut settings.environment)?;
-            }
+            setup::begin_stage(runner, job, owner, &mut settings).await?;
             let steps = install::reinstall_step(runner, job, &settings.terraform())?.into_iter().collect();
             Prepared { settings, steps, notes: String::new() }
         }
     };
     let place = run_dir.workdir()?;
-    let confinement =
-        confinement::for_terraform(runner, &run_dir, &place, &settings.environment, settings.relocated);
+    let confinement = confinement::for_terraform(runner, &run_dir, &place, &settings);
     if settings.relocated && confinement.is_none() {
         let why = "isolation was turned off after this plan was saved; create a new plan";
         return Err(StageError::Permanent(why.to_owned()));

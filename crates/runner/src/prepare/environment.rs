@@ -8,7 +8,7 @@ use lifecycle::cli_args::is_options_variable;
 use crate::host::{HostEnvironment, is_credential_variable, is_network_variable, overlay};
 use crate::job::{Access, Setup};
 use crate::run_dir::RunDir;
-use crate::run_files::create_directory;
+use crate::temporary;
 
 pub(super) type Environment = BTreeMap<String, String>;
 
@@ -23,7 +23,7 @@ pub(super) fn for_run(
     setup: &Setup,
 ) -> Result<Environment, StageError> {
     let mut environment = combine(host, &setup.run_environment, &setup.access);
-    provide_temporary_directory(run_dir, &mut environment)?;
+    temporary::provide_variable(run_dir, &mut environment)?;
     let stack = rustix::process::getrlimit(rustix::process::Resource::Stack).current;
     // The kernel's limit for all arguments and variables together.
     let limit = (stack.unwrap_or(u64::MAX) / 4).clamp(128 << 10, 6 << 20);
@@ -42,22 +42,8 @@ pub(super) fn for_source(
     let mut access = access.clone();
     access.environment.retain(|name, _| is_inert(name) || !access.api_environment.contains(name));
     let mut environment = combine(host, &[], &access);
-    provide_temporary_directory(run_dir, &mut environment)?;
+    temporary::provide_variable(run_dir, &mut environment)?;
     Ok(for_downloads(host, environment))
-}
-
-/// Gives the run a `TMPDIR` that other runs cannot read, unless its workspace sets one.
-fn provide_temporary_directory(run_dir: &RunDir, environment: &mut Environment) -> Result<(), StageError> {
-    /// A socket's path has at most 107 bytes, and providers name theirs `/plugin` and up to ten digits.
-    const MAX_FOR_SOCKETS: usize = 90;
-    let path = run_dir.temporary();
-    create_directory(&path)?;
-    if environment.entry("TMPDIR".to_owned()).or_insert_with(|| path.display().to_string()).len()
-        > MAX_FOR_SOCKETS
-    {
-        environment.entry("PLUGIN_UNIX_SOCKET_DIR".to_owned()).or_insert_with(|| "/tmp".to_owned());
-    }
-    Ok(())
 }
 
 /// Checks the environment's size limits. The error names the offending variable.

@@ -6,8 +6,9 @@ use executor::Step;
 use lifecycle::hook::{Hook, HookPoint};
 use lifecycle::{Stage, StageError};
 
-use super::{confinement, passed};
-use crate::exports::{READ_EXPORTS, VARIABLE};
+use super::confinement;
+use crate::clouds::competing_identities;
+use crate::exports::{EVERY_NAME, READ_EXPORTS, VARIABLE};
 use crate::job::Access;
 use crate::machine::Runner;
 use crate::run_dir::RunDir;
@@ -48,8 +49,7 @@ impl Hooks<'_> {
         let mut environment = stages.environment.clone();
         environment
             .extend(paths.into_iter().map(|(name, path)| (name.to_owned(), path.display().to_string())));
-        let mut confinement =
-            confinement::for_terraform(runner, run_dir, place, &environment, stages.relocated);
+        let mut confinement = confinement::for_terraform(runner, run_dir, place, stages);
         if let Some(confinement) = &mut confinement {
             confinement.writable.retain(|path| !fixed.contains(path));
             confinement.visible.extend_from_slice(&fixed);
@@ -95,10 +95,20 @@ pub(super) fn protected_variables<'a>(
         return BTreeSet::new();
     }
     let set = Vec::from_iter(access.environment.keys().chain(of_identity));
-    let competing =
-        set.iter().flat_map(|name| passed::competing_identities(name)).map(|name| (*name).to_owned());
+    let competing = set.iter().flat_map(|name| competing_identities(name)).map(str::to_owned);
     let removed = access.withheld_environment.iter().chain(of_machine);
     set.iter().copied().chain(removed).cloned().chain(competing).collect()
+}
+
+/// Patterns of the names that a hook's step cannot export. A weaker environment gets exports only from the hooks that are meant for it.
+fn protected_from(step: &Step, stages: &StageSettings) -> Vec<String> {
+    let is_meant =
+        |hook: &Hook| hook.exports_to_pull_requests && steps::hook(hook.when, &hook.name) == step.name;
+    if stages.has_machine_credentials || stages.hooks.iter().any(is_meant) {
+        Vec::from_iter(stages.protected_variables.iter().cloned())
+    } else {
+        vec![EVERY_NAME.to_owned()]
+    }
 }
 
 /// Gives each hook its `$SIGNALBOX_ENV` file, and passes the exported variables to later steps.
@@ -127,8 +137,8 @@ pub(super) fn connect_exports(
         let arguments =
             [READ_EXPORTS.to_owned(), file.display().to_string(), collected.display().to_string()];
         // A role is assumed with the stage's own credentials, so it may replace them.
-        let arguments =
-            arguments.into_iter().chain(stages.protected_variables.iter().filter(|_| !is_role).cloned());
+        let protected = if is_role { Vec::new() } else { protected_from(&step, stages) };
+        let arguments = arguments.into_iter().chain(protected);
         step.environment.get_or_insert_default().insert(VARIABLE.to_owned(), file.display().to_string());
         if let Some(confinement) = &mut step.confinement {
             confinement.writable.push(file);

@@ -5,6 +5,7 @@ mod checkout;
 mod commands;
 mod confinement;
 mod environment;
+mod given;
 mod hooks;
 mod install;
 mod module_cache;
@@ -16,8 +17,6 @@ mod schemas;
 mod setup;
 mod state_edit;
 mod unit;
-
-pub use passed::withheld_credentials;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

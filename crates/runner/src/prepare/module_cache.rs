@@ -10,7 +10,7 @@ use lifecycle::{Stage, StageError};
 use module_cache::{InstallRequest, LOGIN_VARIABLE};
 
 use super::environment::Environment;
-use super::{confinement, environment, passed, setup};
+use super::{confinement, environment, setup};
 use crate::host::is_network_variable;
 use crate::job::{Access, JobSpec, ModuleLogin, Plan};
 use crate::machine::Runner;
@@ -67,12 +67,11 @@ pub(super) fn step(
     let path = run_dir.root().join("install-modules.json");
     write_private(&path, &request)?;
 
-    let agent = confinement::ssh_agent(&environment).collect();
-    let mut confinement = confinement::for_internal_step(runner, &run_dir, Some(place), agent);
+    // The run's code chooses what it downloads, so it must not find files that are hidden from the engine.
+    let mut confinement = confinement::for_download(runner, &run_dir, place, stages);
     if let Some(confinement) = &mut confinement {
-        confinement.writable.push(cache_dir);
-        // A credential helper must not find files that are hidden from the engine.
-        confinement.hidden.extend(passed::files(runner, &of_engine).1);
+        confinement.writable.extend([cache_dir, run_dir.root().to_owned()]);
+        confinement.relocated = None;
     }
     let mut step = Step {
         working_dir: Some(run_dir.root().to_owned()),

@@ -1,57 +1,18 @@
 //! The variables that a machine's operator passes to runs, and the files that they name (docs/guides/cloud-credentials.md).
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use lifecycle::StageError;
 
 use super::environment::Environment;
+use super::given::paths_in;
+use crate::clouds::{CLOUDS, competing_identities, matches_any};
 use crate::machine::Runner;
 use crate::mask::is_public_when_passed;
 use crate::owner::Owner;
 use crate::run_dir::RunDir;
 use crate::secret_files;
-
-/// For each cloud, the variables that select an identity. Providers prefer some to others, so a mixture of the run's and the
-/// machine's could silently select the machine's.
-const IDENTITIES: [&[&str]; 3] = [
-    &[
-        "AWS_ACCESS_KEY_ID",
-        "AWS_SECRET_ACCESS_KEY",
-        "AWS_SESSION_TOKEN",
-        "AWS_PROFILE",
-        "AWS_WEB_IDENTITY_TOKEN_FILE",
-        "AWS_CONTAINER_*",
-        "TF_VAR_tfc_aws_dynamic_credentials",
-    ],
-    &[
-        "GOOGLE_CREDENTIALS",
-        "GOOGLE_APPLICATION_CREDENTIALS",
-        "GOOGLE_OAUTH_ACCESS_TOKEN",
-        "TF_VAR_tfc_gcp_dynamic_credentials",
-    ],
-    &[
-        "ARM_CLIENT_SECRET*",
-        "ARM_CLIENT_CERTIFICATE*",
-        "ARM_OIDC_TOKEN*",
-        "ARM_USE_AKS_WORKLOAD_IDENTITY",
-        "TF_VAR_tfc_azure_dynamic_credentials",
-    ],
-];
-
-fn matches_any(patterns: &[impl AsRef<str>], name: &str) -> bool {
-    patterns.iter().any(|pattern| text::matches_wildcard(pattern.as_ref(), name))
-}
-
-/// Patterns for the clouds whose credentials are among these variables, and which `pass_env` does not give to runs.
-pub fn withheld_credentials(
-    pass_env: &[String],
-    variables: impl Iterator<Item = String>,
-) -> BTreeSet<String> {
-    let withheld =
-        variables.filter(|name| !competing_identities(name).is_empty() && !matches_any(pass_env, name));
-    withheld.filter_map(|name| Some(format!("{}_*", name.split_once('_')?.0))).collect()
-}
+use crate::stage_settings::StageSettings;
 
 fn allowed(runner: &Runner) -> impl Iterator<Item = (&String, &String)> {
     let settings = runner.settings();
@@ -66,7 +27,7 @@ fn allowed(runner: &Runner) -> impl Iterator<Item = (&String, &String)> {
 /// Whether a run with this environment has no use for the machine's variable.
 fn is_overridden(name: &str, environment: &Environment) -> bool {
     let group = competing_identities(name);
-    environment.keys().any(|own| own == name || matches_any(group, own))
+    environment.keys().any(|own| own == name || matches_any(&group, own))
 }
 
 /// The names of the variables that this machine passes to runs.
@@ -74,22 +35,22 @@ pub(super) fn names(runner: &Runner) -> impl Iterator<Item = &String> {
     allowed(runner).map(|(name, _)| name)
 }
 
-/// Patterns of the variables that select an identity in the same cloud as the variable `name` does.
-pub(super) fn competing_identities(name: &str) -> &'static [&'static str] {
-    IDENTITIES.into_iter().find(|group| matches_any(group, name)).unwrap_or_default()
-}
-
 fn is_file(value: &str) -> bool {
     value.starts_with('/') && Path::new(value).is_file()
 }
 
-/// Adds the variables to the environment of a stage, and has their secrets masked.
+/// Gives a stage the variables and the files that go with them, and has their secrets masked.
 pub(super) fn provide(
     runner: &Runner,
     owner: &impl Owner,
     run_dir: &RunDir,
-    environment: &mut Environment,
+    StageSettings { environment, given, .. }: &mut StageSettings,
 ) -> Result<(), StageError> {
+    let host = runner.host();
+    let settings = runner.settings();
+    let clouds =
+        CLOUDS.iter().filter(|cloud| cloud.passes_files(&settings.pass_env, &host.variables, environment));
+    given.paths.extend(clouds.flat_map(|cloud| cloud.files(&host.variables)));
     let passed: Vec<_> = allowed(runner)
         .filter(|(name, value)| !is_overridden(name, environment) && !owner.is_daemon_token(value.trim()))
         .collect();
@@ -99,6 +60,7 @@ pub(super) fn provide(
         .map(|(_, value)| (*value).clone());
     let (files, texts) = secrets.partition(|value| is_file(value));
     secret_files::add(run_dir, texts, files)?;
+    given.paths.extend(passed.iter().flat_map(|(_, value)| paths_in(value, &host.home)));
     environment.extend(passed.into_iter().map(|(name, value)| (name.clone(), value.clone())));
     Ok(())
 }

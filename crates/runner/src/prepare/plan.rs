@@ -120,8 +120,13 @@ fn terraform_steps(
     stages: &StageSettings,
     providers: Option<Step>,
 ) -> Result<Vec<Step>, StageError> {
-    let confined = |step: Step, environment: &Environment| Step {
-        confinement: confinement::for_terraform(runner, run_dir, place, environment, stages.relocated),
+    let confined = |step: Step| Step {
+        confinement: confinement::for_terraform(runner, run_dir, place, stages),
+        environment: Some(stages.environment.clone()),
+        ..step
+    };
+    let downloading = |step: Step, environment: &Environment| Step {
+        confinement: confinement::for_download(runner, run_dir, place, stages),
         environment: Some(environment.clone()),
         ..step
     };
@@ -137,15 +142,17 @@ fn terraform_steps(
         if stages.options.init.is_empty() && stages.options.unit.is_none() && stages.hooks.is_empty() {
             init.skip_if_exists = Some(::provider_cache::needless_init_marker(&run_dir.providers()));
         }
-        steps.extend([confined(commands.get(), &downloads), providers]);
+        steps.extend([downloading(commands.get(), &downloads), providers]);
     }
     let mut in_default = downloads.clone();
     if let Some(name) = in_default.remove(environment::WORKSPACE).filter(|name| name != "default")
         && plan.may_create_workspace
     {
-        steps.extend(commands.create_workspace(&name, init.clone()).map(|step| confined(step, &in_default)));
+        steps.extend(
+            commands.create_workspace(&name, init.clone()).map(|step| downloading(step, &in_default)),
+        );
     }
-    steps.push(confined(init, &downloads));
+    steps.push(downloading(init, &downloads));
     let between = Vec::from_iter(hooks.at(HookPoint::AfterInit).chain(hooks.at(HookPoint::BeforePlan)));
     // These hooks may install other providers.
     let plans_with_cached = is_cached && between.is_empty();
@@ -154,19 +161,19 @@ fn terraform_steps(
     }
     // There is no plan of Terraform's for the later hooks to read.
     if let Some(edit) = &plan.state_edit {
-        steps.push(confined(state_edit::preview(runner, &commands, edit)?, &stages.environment));
+        steps.push(confined(state_edit::preview(runner, &commands, edit)?));
         return Ok(steps);
     }
     for mut step in commands.plan(plan) {
         if step.name == SHOW && plans_with_cached {
             step.extra_environment = Some(::provider_cache::show_environment_file(&run_dir.providers()));
         }
-        steps.push(confined(step, &stages.environment));
+        steps.push(confined(step));
     }
     if stages.terraform().engine == Engine::Tofu {
         let check = Step::new(CHECK_ENCRYPTION, runner.program()).arguments([CHECK_ENCRYPTION]);
         let check = Step { working_dir: Some(stages.root.clone()), optional: true, ..check };
-        steps.push(confined(check, &stages.environment));
+        steps.push(confined(check));
     }
     steps.extend(check_replacements(runner, plan, run_dir));
     steps.extend(hooks.at(HookPoint::AfterPlan));

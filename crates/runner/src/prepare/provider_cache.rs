@@ -39,7 +39,7 @@ pub(super) fn step(
         cache_dir: provider_cache_dir(&runner.data_dir),
         max_cache_bytes,
         packages_dir,
-        schemas: schemas::reader(runner, job, run_dir),
+        schemas: schemas::reader(runner, job, run_dir, stages),
         shortcuts: Shortcuts::Earned(self_test(runner, run_dir, stages.terraform()).into()),
         init: Options::for_provider_cache(&stages.options.init),
     };

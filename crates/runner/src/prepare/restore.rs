@@ -67,7 +67,7 @@ pub(super) async fn prepare(
         init.extra_environment = Some(::provider_cache::init_environment_file(&run_dir.providers()));
     }
     let downloads = environment::for_downloads(runner.host(), stages.environment.clone());
-    init.confinement = confinement::for_terraform(runner, &run_dir, &place, &downloads, false);
+    init.confinement = confinement::for_download(runner, &run_dir, &place, &stages);
     init.environment = Some(downloads);
     let mut steps: Vec<Step> = variables.into_iter().chain(providers).chain([init]).collect();
     steps.iter_mut().for_each(|step| step.limit_time(job.limits.plan, "plan_time_limit in the server block"));

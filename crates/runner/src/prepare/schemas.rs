@@ -14,11 +14,16 @@ use crate::stage_settings::StageSettings;
 use crate::steps::{APPLY, PLAN, SHOW};
 
 /// Where a provider is asked for its schemas, or `None` if the schema cache is off.
-pub(super) fn reader(runner: &Runner, job: &JobSpec, run_dir: &RunDir) -> Option<Sandbox> {
+pub(super) fn reader(
+    runner: &Runner,
+    job: &JobSpec,
+    run_dir: &RunDir,
+    stages: &StageSettings,
+) -> Option<Sandbox> {
     job.schema_cache.then(|| Sandbox {
         program: runner.program().to_owned(),
         directory: run_dir.schema_reader(),
-        confinement: confinement::for_schema_reader(runner, run_dir),
+        confinement: confinement::for_schema_reader(runner, run_dir, stages),
     })
 }
 

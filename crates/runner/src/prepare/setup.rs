@@ -8,17 +8,18 @@ use lifecycle::StageError;
 use url::Url;
 
 use super::environment::{self, Environment};
-use super::{commands, confinement, hooks, passed};
-use crate::identity;
+use super::{commands, confinement, given, hooks, passed};
 use crate::job::{Access, JobSpec, Setup};
 use crate::machine::Runner;
 use crate::owner::Owner;
+use crate::private_paths::DaemonPath;
 use crate::run_dir::RunDir;
 use crate::run_files::{write_private, write_private_text};
 use crate::stage_settings::StageSettings;
 use crate::terraform::Terraform;
 use crate::variables::{Values, WRITE_STEP, WriteRequest};
 use crate::workdir::Workdir;
+use crate::{identity, temporary};
 
 pub(super) const CLI_CONFIG: &str = "TF_CLI_CONFIG_FILE";
 const GIT_SSH: &str = "GIT_SSH_COMMAND";
@@ -52,7 +53,7 @@ pub(super) async fn write(
     identity::provide(&job.identity, &run_dir, &mut environment)?;
     let of_identity = environment.keys().filter(|name| !without_identity.contains_key(*name));
     let protected_variables = hooks::protected_variables(&setup.access, of_identity, passed::names(runner));
-    let relocated = job.beside && confinement::can_relocate(runner).await;
+    let relocated = job.beside && confinement::can_mount(runner).await;
     // The engine does not run in a unit's own directory, to which the settings' paths are relative.
     let base = match (setup.command_options.terragrunt, relocated) {
         (false, _) => PathBuf::new(),
@@ -69,25 +70,57 @@ pub(super) async fn write(
         relocated,
         setup.hooks.clone(),
     );
-    let scope = confinement::read_scope(runner, &run_dir, place);
+    stages.has_machine_credentials = !setup.access.withholds_machine_credentials;
+    stages.given = given::by_settings(runner, setup, &stages.terraform().program);
+    stages.private_paths = private_paths(runner, job).await?;
+    let scope = confinement::read_scope(runner, &run_dir, place, &stages);
     let mut warnings = write_cli_config(runner, owner, setup, &run_dir, &scope, &mut stages)?;
     warnings.extend(environment::warnings(&setup.access));
     let variables = write_variables(runner, &run_dir, setup.values.clone(), &mut stages)?;
     if setup.command_options.terragrunt {
         stages.options.unit = Some(std::mem::replace(&mut stages.root, run_dir.unit_module()));
     }
-    stages.has_machine_credentials = !setup.access.withholds_machine_credentials;
     stages.protected_variables = protected_variables;
     stages.write(owner.cipher(), &run_dir)?;
-    if stages.has_machine_credentials {
-        passed::provide(runner, owner, &run_dir, &mut stages.environment)?;
-    }
+    add_expiring(runner, &run_dir, owner, &mut stages).await?;
+    let scope = confinement::read_scope(runner, &run_dir, place, &stages);
     let warnings = warnings
         .iter()
         .map(|warning| format!("Warning: {}\n", text::escaped(warning)))
         .collect::<Vec<_>>()
         .concat();
     Ok(Ready { stages, scope, variables, warnings })
+}
+
+/// Completes the stored settings of a plan for its apply.
+pub(super) async fn begin_stage(
+    runner: &Runner,
+    job: &JobSpec,
+    owner: &impl Owner,
+    stages: &mut StageSettings,
+) -> Result<(), StageError> {
+    stages.private_paths = private_paths(runner, job).await?;
+    add_expiring(runner, &runner.run_dir(job.run), owner, stages).await
+}
+
+async fn private_paths(runner: &Runner, job: &JobSpec) -> Result<Vec<PathBuf>, StageError> {
+    let mut paths = runner.private_paths().await?;
+    paths.extend(job.daemon_paths.iter().filter_map(DaemonPath::on_this_machine));
+    Ok(paths)
+}
+
+/// Adds what is not stored, because it may not last until the apply.
+async fn add_expiring(
+    runner: &Runner,
+    run_dir: &RunDir,
+    owner: &impl Owner,
+    stages: &mut StageSettings,
+) -> Result<(), StageError> {
+    if stages.has_machine_credentials {
+        passed::provide(runner, owner, run_dir, stages)?;
+    }
+    let can_write_tmp = !runner.settings().isolation || confinement::can_mount(runner).await;
+    temporary::provide(run_dir, &mut stages.environment, can_write_tmp)
 }
 
 /// Configures Git to use the workspace's SSH key, unless the workspace sets `GIT_SSH_COMMAND`.
@@ -141,6 +174,7 @@ fn write_cli_config(
     let mut config = loaded.map_err(|error| StageError::Permanent(error.to_string()))?;
     // Match by token value, because the daemon may have other hostnames.
     config.retain_credentials(|_, token| !owner.is_daemon_token(token.trim()));
+    stages.given.paths.extend(given::by_cli_config(&config, &setup.access));
     let mut warnings = config.warnings().to_vec();
     if let Ok(url) = Url::parse(&setup.address) {
         let aliases = login::aliases(&url, &setup.hostname_aliases);

@@ -68,7 +68,7 @@ pub(super) fn steps(
     Ok([
         Step {
             working_dir: stages.options.unit.clone(),
-            confinement: confinement::for_terraform(runner, run_dir, place, &downloads, stages.relocated),
+            confinement: confinement::for_download(runner, run_dir, place, stages),
             environment: Some(downloads),
             interrupts_group: true,
             ..prepare
@@ -144,13 +144,7 @@ impl Extras<'_> {
         (stages.options.unit.is_some() && !(is_resolved && marker.exists())).then(|| Step {
             working_dir: Some(stages.root.clone()),
             environment: Some(stages.environment.clone()),
-            confinement: confinement::for_terraform(
-                runner,
-                run_dir,
-                place,
-                &stages.environment,
-                stages.relocated,
-            ),
+            confinement: confinement::for_terraform(runner, run_dir, place, stages),
             skip_if_exists: Some(marker),
             interrupts_group: true,
             ..Step::new(name, runner.program()).arguments(arguments)

@@ -101,6 +101,9 @@ impl RunDir {
         for path in secrets.into_iter().chain(self.identity_tokens().iter().map(DirEntry::path)) {
             done = done.and(remove(&path));
         }
+        if std::fs::read_link(self.temporary_link()).is_ok_and(|target| target == self.temporary()) {
+            done = done.and(files::remove(&self.temporary_link()));
+        }
         done = done.and(self.release_workdir());
         if !self.is_workdir_retained() {
             // This only saves the next run a copy.

@@ -200,6 +200,16 @@ impl RunDir {
         self.root.join("tmp")
     }
 
+    /// A short path of [`temporary`](Self::temporary), for sockets. It exists only if the run needs it.
+    pub(crate) fn temporary_link(&self) -> PathBuf {
+        Path::new("/tmp").join(format!("signalbox-{}", self.run))
+    }
+
+    /// Holds what the run sees as `/tmp`, `/var/tmp` and `/dev/shm`.
+    pub(crate) fn replacements(&self) -> PathBuf {
+        self.root.join("own")
+    }
+
     /// Exists if the configuration has no modules to download.
     pub fn no_modules_marker(&self) -> PathBuf {
         self.root.join("no-modules")

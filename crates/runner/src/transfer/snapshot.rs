@@ -19,6 +19,9 @@ use crate::run_dir::RunDir;
 use crate::run_files::{blocking, open_required, read_json, write_private, write_private_text};
 use crate::workdir::Workdir;
 
+/// The archive's entry with the run's temporary directories.
+const TEMPORARY: &str = ".signalbox-temporary";
+
 /// The fetch report and markers, which are stored outside the working directory.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct FetchMetadata {
@@ -61,7 +64,7 @@ impl FetchMetadata {
     }
 }
 
-/// A working directory with its generated files, modules and lock file, and without providers.
+/// A working directory with its generated files, modules and lock file, and without providers. It includes the run's `/tmp`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Snapshot {
     /// The digest of the `.tar.gz` archive.
@@ -88,7 +91,7 @@ impl Snapshot {
         let revision = || read_json(&run_dir.revision())?.ok_or_else(missing);
         let base = pool.map(|pool| revision().map(|revision| Base { pool, revision })).transpose()?;
         let mut file = Incoming::begin(run_dir)?;
-        pack(work, &taken.root().join(".terraform/providers"), replaced, &mut file)
+        pack(work, &run_dir.replacements(), &taken.root().join(".terraform/providers"), replaced, &mut file)
             .map_err(|error| StageError::file("pack", work, &error))?;
         Ok(Self { archive: file.finish(durable)?, taken, base })
     }
@@ -118,10 +121,16 @@ impl Snapshot {
         let path =
             owner.input(self.archive.as_str(), run_dir.plaintext_copies().join("snapshot.tar.gz")).await?;
         let (work, has_base) = (place.directory().to_owned(), self.base.is_some());
+        let temporary = run_dir.replacements();
         let replaced = blocking(move || {
             let unpack = |file| {
                 let (replaced, changes) = open(file, has_base)?;
-                tar::Archive::new(changes).unpack(&work).map(|()| replaced)
+                tar::Archive::new(changes).unpack(&work)?;
+                if work.join(TEMPORARY).is_dir() {
+                    files::remove_tree(&temporary)?;
+                    files::rename_directory(&work.join(TEMPORARY), &temporary)?;
+                }
+                Ok(replaced)
             };
             unpack(open_required(&path)?).map_err(|error| StageError::file("unpack", &path, &error))
         })
@@ -140,21 +149,29 @@ fn open(archive: File, has_base: bool) -> io::Result<(Replaced, impl Read)> {
 }
 
 /// Keeps modes, times and symbolic links, and follows none. Sockets and pipes are left out.
-fn pack(work: &Path, omitted: &Path, replaced: Option<Replaced>, into: impl Write) -> io::Result<()> {
+fn pack(
+    work: &Path,
+    temporary: &Path,
+    omitted: &Path,
+    replaced: Option<Replaced>,
+    into: impl Write,
+) -> io::Result<()> {
     let mut builder = tar::Builder::new(GzEncoder::new(BufWriter::new(into), Compression::fast()));
     replaced.map(|replaced| replaced.write(builder.get_mut())).transpose()?;
     builder.follow_symlinks(false);
-    let mut directories = vec![PathBuf::new()];
-    while let Some(directory) = directories.pop() {
-        for entry in std::fs::read_dir(work.join(&directory))? {
+    let mut directories = vec![(work.to_owned(), PathBuf::new())];
+    directories.extend(temporary.exists().then(|| (temporary.to_owned(), TEMPORARY.into())));
+    while let Some((directory, prefix)) = directories.pop() {
+        for entry in std::fs::read_dir(directory)? {
             let entry = entry?;
-            let (name, kind) = (directory.join(entry.file_name()), entry.file_type()?);
-            if name == omitted || !(kind.is_dir() || kind.is_file() || kind.is_symlink()) {
+            let (name, kind) = (prefix.join(entry.file_name()), entry.file_type()?);
+            let is_omitted = name == omitted || name == Path::new(TEMPORARY);
+            if is_omitted || !(kind.is_dir() || kind.is_file() || kind.is_symlink()) {
                 continue;
             }
             builder.append_path_with_name(entry.path(), &name)?;
             if kind.is_dir() {
-                directories.push(name);
+                directories.push((entry.path(), name));
             }
         }
     }

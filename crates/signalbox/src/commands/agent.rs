@@ -52,6 +52,8 @@ pub(super) fn run(args: AgentArgs, global: &Global) -> Result<ExitCode, Failure>
             writable_paths: args.writable_path.into_iter().map(absolute).collect::<Result<_, _>>()?,
             pass_env: args.pass_env,
             hidden: args.token_file.into_iter().chain(credentials::path()).collect(),
+            sources: std::collections::BTreeSet::new(),
+            config_directory: None,
             provider_cache_bytes: Some(u64::from(args.provider_cache_size) << 30).filter(|bytes| *bytes > 0),
         },
     };
@@ -62,7 +64,8 @@ pub(super) fn run(args: AgentArgs, global: &Global) -> Result<ExitCode, Failure>
                 .map(ExitCode::from)
                 .map_err(|error| Failure::Local(format!("{error:#}")));
         }
-        isolation::check(mode).map_err(|error| Failure::usage(error.to_string(), "pass --isolation on"))?;
+        isolation::check(mode)
+            .map_err(|error| Failure::usage(error.to_string(), "on an agent, that setting is --isolation"))?;
         let (stop, stops) = tokio::sync::mpsc::channel(2);
         for kind in [SignalKind::interrupt(), SignalKind::terminate()] {
             let mut signals =

@@ -26,6 +26,11 @@ pub(crate) async fn back_up(file: &Path, config: &Path, output: Output) -> Resul
     if !directory.try_exists().map_err(cannot)? {
         return Err(Failure::Local(format!("the directory {} does not exist", directory.display())));
     }
+    if let Err(error) = runner::backups::record_directory(&config.server.data_dir, directory) {
+        output.note(&format!(
+            "runs may be able to read the backup, because its directory can't be recorded: {error}"
+        ));
+    }
     // Use the destination's file system, which must have room for the whole backup.
     let scratch = tempfile::Builder::new()
         .prefix(".signalbox-backup-")

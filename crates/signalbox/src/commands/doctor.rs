@@ -20,6 +20,7 @@ use serde_json::json;
 
 use super::check::{check_local_paths, check_policy_sets};
 use super::{pass_env, terraform};
+use crate::daemon::isolation;
 use crate::storage_settings;
 
 /// The minimum file descriptor limit for a busy daemon.
@@ -94,7 +95,7 @@ pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit,
             "install ca-certificates, or set SSL_CERT_FILE",
         );
     }
-    check_kernel(&mut findings);
+    check_kernel(config.as_ref().map(|config| config.server.isolation).unwrap_or_default(), &mut findings);
     let Findings(all) = findings;
     let is_bad = all.iter().any(|finding| finding.health == Health::Bad);
     if output.json {
@@ -480,9 +481,13 @@ fn check_terragrunt(config: &Config, findings: &mut Findings) {
     }
 }
 
-fn check_kernel(findings: &mut Findings) {
+fn check_kernel(mode: IsolationMode, findings: &mut Findings) {
     const NEWER: &str = "Linux 6.12 with Landlock prevents that (docs/security/isolation.md)";
-    match Isolation::detect() {
+    let kernel = Isolation::detect();
+    match kernel {
+        _ if let Err(why) = isolation::supported(mode, kernel) => {
+            findings.bad("isolation", "the daemon will not start", why.to_string());
+        }
         Isolation::Full => findings.good("isolation", "complete"),
         Isolation::WithoutSignals => {
             findings.warn("isolation", "a run can signal processes of the same user", NEWER);

@@ -45,6 +45,15 @@ pub(crate) async fn current(db: &mut Db, workspace: WorkspaceId) -> Result<Optio
     row.as_ref().map(read).transpose()
 }
 
+/// The workspaces that have stored a state of this lineage.
+pub(crate) async fn owners_of(db: &mut Db, lineage: &str) -> Result<Vec<WorkspaceId>, Error> {
+    let rows = query("SELECT DISTINCT workspace AS id FROM state_versions WHERE lineage = $1")
+        .bind(lineage)
+        .fetch_all(db)
+        .await?;
+    rows.iter().map(|row| Record::new(row)?.parse("id")).collect()
+}
+
 pub(crate) async fn with_content(
     db: &mut Db,
     workspace: WorkspaceId,

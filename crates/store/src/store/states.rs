@@ -227,6 +227,11 @@ impl Records {
         sql::states::current(&mut self.reader().await?, workspace).await
     }
 
+    /// The workspaces that have stored a state of this lineage.
+    pub async fn owners_of_lineage(&self, lineage: &str) -> Result<Vec<WorkspaceId>, Error> {
+        sql::states::owners_of(&mut self.reader().await?, lineage).await
+    }
+
     /// The newest of the workspace's state versions that has this content, if one has.
     pub async fn state_version_with(
         &self,
