@@ -52,7 +52,7 @@ impl From<&Object<Variable>> for VariableView {
         let Variable { key, category, description, hcl, value } = variable.data.clone();
         let value = match value {
             VariableValue::Clear(text) => Some(text),
-            VariableValue::Sensitive(_) => None,
+            VariableValue::Sensitive(_) | VariableValue::Unlisted(_) => None,
         };
         Self {
             id: variable.id,
@@ -125,13 +125,14 @@ impl Admin {
         }
         let config = self.engine.config();
         let Some(of_file) = config.workspaces.get(&workspace.name) else { return Ok(Vec::new()) };
-        let shown = |category, key: &String, hcl, value| VariableView {
+        let shown = |category, key: &String, hcl, value: Option<String>| VariableView {
             id: config_variable_id(workspace, category, key),
             key: key.clone(),
             category,
             description: String::new(),
             hcl,
-            value,
+            value: value
+                .filter(|_| !of_file.unlisted.contains(&(category == VariableCategory::Env, key.clone()))),
             updated_at: None,
         };
         let env = |key, value| shown(VariableCategory::Env, key, false, value);

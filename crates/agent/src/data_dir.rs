@@ -29,6 +29,7 @@ impl DataDir {
         DirBuilder::new().recursive(true).mode(0o700).create(path.join("jobs"))?;
         let path = path.canonicalize()?;
         // An agent on a read-only disk still delivers the results that it has.
+        let _ = files::ignore_in_git(&path);
         let lock = path.join("agent.lock");
         let lock = File::create(&lock).or_else(|error| File::open(&lock).map_err(|_| error))?;
         lock.try_lock().map_err(|error| match error {

@@ -7,6 +7,8 @@ use engine::Refusal;
 use lifecycle::access::Action;
 use lifecycle::id::{ConfigurationVersionId, Id, Kind, OrganizationId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::{Backing, OrganizationPermissionSet};
+use review::Maskable;
+use runner::Mask;
 use store::{
     ConfigurationVersion, Digest, Extent, Object, ObjectData, Run, StateOutput, StateUpload, StateVersion,
     Workspace,
@@ -246,13 +248,21 @@ impl Reader {
         let share = self.api.budget().take(2 * size).await?;
         let mut outputs = self.api.store().blobs().state_outputs(blob).await?;
         let size: usize = outputs.iter().map(|output| output.name.len() + output.value.get().len()).sum();
-        share.hold(2 * size as u64);
-        let Some(mask) = mask else { return Ok(outputs) };
+        if outputs.iter().all(|output| output.sensitive) {
+            share.hold(2 * size as u64);
+            return Ok(outputs);
+        }
+        let state = self.api.store().blobs().read(blob).await?;
         let mark = move || {
-            outputs.iter_mut().for_each(|output| output.sensitive |= mask.is_in(output.value.get()));
+            let credentials = Mask::of(&Maskable::of(&[], &state).all);
+            let has_secret =
+                |value: &str| mask.as_deref().into_iter().chain(&credentials).any(|mask| mask.is_in(value));
+            outputs.iter_mut().for_each(|output| output.sensitive |= has_secret(output.value.get()));
             outputs
         };
-        Ok(async_util::spawn_blocking(mark).await.map_err(std::io::Error::other)?)
+        let outputs = async_util::spawn_blocking(mark).await.map_err(std::io::Error::other)?;
+        share.hold(2 * size as u64);
+        Ok(outputs)
     }
 
     /// The names of the outputs in the state's file.

@@ -128,7 +128,9 @@ impl Authorizer {
     /// Returns a team's permissions from workspace and project grants.
     fn team_permissions(&self, team: &KnownTeam, workspace: &Workspace) -> WorkspacePermissionSet {
         let of_file = || {
-            self.config.level(&team.name, &workspace.name, &workspace.access).map(|level| level.permissions())
+            self.config
+                .level(&team.name, &workspace.name, &workspace.access)
+                .map(|level| level.permissions_in_file())
         };
         let of_file =
             if team.in_config_file && workspace.origin == Origin::ConfigFile { of_file() } else { None };

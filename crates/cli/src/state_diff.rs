@@ -14,10 +14,13 @@ pub(super) fn print(diff: &StateDiff, output: Output) -> Result<(), Failure> {
     }
     let from =
         diff.from.as_ref().map_or_else(|| "no state".to_owned(), |from| format!("serial {}", from.serial));
-    let mut text =
-        format!("{from} -> serial {}: {}\n", diff.to.serial, text::count(diff.changes.len(), "difference"));
-    for change in &diff.changes {
-        let (mark, style) = match change.action {
+    let mut text = format!(
+        "{from} -> serial {}: {}\n",
+        diff.to.serial,
+        text::count(diff.comparison.changes.len(), "difference")
+    );
+    for change in &diff.comparison.changes {
+        let (mark, style) = match change.action.as_str() {
             "added" => ('+', paint::GOOD),
             "removed" => ('-', paint::BAD),
             _ => ('~', paint::ATTENTION),
@@ -32,15 +35,15 @@ pub(super) fn print(diff: &StateDiff, output: Output) -> Result<(), Failure> {
             text += &format!("    {}\n", terminal::line(&format!("{}: {sides}", value.path)));
         }
     }
-    if diff.hides_all_values && !diff.changes.is_empty() {
+    if diff.comparison.hides_all_values && !diff.comparison.changes.is_empty() {
         output.note(
-            "All values are hidden, because the workspace may have or have had sensitive variables that the state does not mark. \
-             --show-unmarked shows the unmarked ones.",
+            "All values are hidden, because an earlier state may hold sensitive variables that are no longer known. \
+             With permission to download the state, --show-unmarked shows them.",
         );
-    } else if diff.hides_unmarked_resources && !diff.changes.is_empty() {
+    } else if diff.comparison.hides_unmarked_resources && !diff.comparison.changes.is_empty() {
         output.note(
             "The state does not say which values of some resources are sensitive, so their values are hidden. \
-             --show-unmarked shows them.",
+             With permission to download the state, --show-unmarked shows them.",
         );
     }
     output.print(&text)
@@ -48,14 +51,14 @@ pub(super) fn print(diff: &StateDiff, output: Output) -> Result<(), Failure> {
 
 fn shape(diff: &StateDiff) -> Value {
     let version = |version: &client::StateVersion| json!({ "id": version.id, "serial": version.serial });
-    let change = |change: &client::StateChange| {
+    let change = |change: &wire::StateChange| {
         let value = |value: &review::ValueChange| json!({ "path": value.path, "before": value.before, "after": value.after });
         json!({ "address": change.address, "action": change.action, "values": Value::from_iter(change.values.iter().map(value)) })
     };
     json!({
         "from": diff.from.as_ref().map(version),
         "to": version(&diff.to),
-        "hides_all_values": diff.hides_all_values,
-        "changes": Value::from_iter(diff.changes.iter().map(change)),
+        "hides_all_values": diff.comparison.hides_all_values,
+        "changes": Value::from_iter(diff.comparison.changes.iter().map(change)),
     })
 }

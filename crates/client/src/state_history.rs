@@ -1,19 +1,10 @@
 //! Finds, downloads and compares the state versions of a workspace.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
-
-use review::Seen;
-use review::state::METADATA;
-use wire::{EffectiveVariable, StateVersion};
+use wire::{StateComparison, StateVersion};
 
 use crate::document::{FromDocument, linked};
 use crate::run::user_name;
-use crate::state_diff::{Comparison, StateChange, compare};
-use crate::{Client, ClientError, Page, Problems, RunFilter};
-
-/// How many runs are searched for the latest plan.
-const RECENT_RUNS: u32 = 20;
+use crate::{Client, ClientError, Page, Problems};
 
 /// The differences between two state versions.
 #[derive(Debug, Clone, PartialEq)]
@@ -22,12 +13,8 @@ pub struct StateDiff {
     pub from: Option<StateVersion>,
     /// The new version.
     pub to: StateVersion,
-    /// The changed resources and outputs.
-    pub changes: Vec<StateChange>,
-    /// All values are hidden, because the workspace may have sensitive variables that the state does not mark.
-    pub hides_all_values: bool,
-    /// The values of some resources are hidden, because neither the state nor a plan says which of them are sensitive.
-    pub hides_unmarked_resources: bool,
+    /// What differs.
+    pub comparison: StateComparison,
 }
 
 /// A state version with its origin. It dereferences to the version.
@@ -110,8 +97,8 @@ impl Client {
     }
 
     /// Compares two state versions, given by serial or ID. `to` defaults to the newest, and `from` to the one before
-    /// `to`. Sensitive values are hidden. `show_unmarked` turns off [`StateDiff::hides_all_values`] and
-    /// [`StateDiff::hides_unmarked_resources`].
+    /// `to`. Sensitive values are hidden. `show_unmarked` turns off [`StateComparison::hides_all_values`] and
+    /// [`StateComparison::hides_unmarked_resources`].
     ///
     /// # Errors
     /// [`ClientError::NotFound`]; [`ClientError::Conflict`] for an encrypted state.
@@ -126,84 +113,10 @@ impl Client {
         let newer = position(&versions, to)?;
         let older = if from.is_some() { position(&versions, from)? } else { newer + 1 };
         let (from, to) = (versions.get(older).cloned(), versions[newer].clone());
-        let before = match &from {
-            Some(version) => Some(self.download_state(&version.id).await?),
-            None => None,
-        };
-        let after = self.download_state(&to.id).await?;
-        let states = Arc::new((before, after));
-        let compare_with = async |plans: Vec<Vec<u8>>| {
-            let states = states.clone();
-            let compared = async_util::spawn_blocking(move || {
-                compare(states.0.as_deref(), &states.1, &plans, show_unmarked)
-            });
-            compared
-                .await
-                .map_err(|error| error.to_string())
-                .flatten()
-                .map_err(|why| ClientError::Conflict(Problems::of(why)))
-        };
-        let mut compared = compare_with(Vec::new()).await?;
-        // An uploaded state can be older than its version says.
-        let writers =
-            Vec::from_iter(from.iter().chain([&to]).map(|version| linked(&version.relationships.run)));
-        if compared.lacks_marks || writers.contains(&None) {
-            compared =
-                compare_with(self.latest_plans(workspace_id, writers.into_iter().flatten().collect()).await?)
-                    .await?;
-        }
-        let Comparison { mut changes, lacks_marks } = compared;
-        let hides_all_values = !show_unmarked && self.may_have_sensitive_inputs(workspace_id).await?;
-        if hides_all_values {
-            let values = changes
-                .iter_mut()
-                .flat_map(|change| &mut change.values)
-                .filter(|value| !METADATA.contains(&value.path.as_str()));
-            let sides = values.flat_map(|value| [&mut value.before, &mut value.after]);
-            sides.filter(|side| **side != Seen::Unset).for_each(|side| *side = Seen::Sensitive);
-        }
-        Ok(StateDiff {
-            from,
-            to,
-            changes,
-            hides_all_values,
-            hides_unmarked_resources: lacks_marks && !show_unmarked,
-        })
-    }
-
-    /// The redacted JSON of the workspace's latest plan, and of the plans of `runs`, as far as the user may read them.
-    async fn latest_plans(&self, workspace_id: &str, runs: Vec<&str>) -> Result<Vec<Vec<u8>>, ClientError> {
-        fn if_found<T>(result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
-            match result {
-                Err(ClientError::NotFound(_)) => Ok(None),
-                found => found.map(Some),
-            }
-        }
-        let filter = RunFilter { workspace_id: Some(workspace_id.to_owned()), ..RunFilter::default() };
-        let recent =
-            if_found(self.runs(&filter, 1, RECENT_RUNS).await)?.map(|page| page.items).unwrap_or_default();
-        let latest =
-            recent.iter().find(|run| run.plan.as_ref().is_some_and(|plan| plan.status == "finished"));
-        let mut ids = BTreeSet::from_iter(latest.and_then(|run| run.plan_id()).map(str::to_owned));
-        for run in runs {
-            ids.extend(if_found(self.run(run).await)?.and_then(|run| run.plan_id().map(str::to_owned)));
-        }
-        let mut plans = Vec::new();
-        for id in ids {
-            plans.extend(if_found(self.bytes(self.v2(["plans", &id, "json-output-redacted"]), &[]).await)?);
-        }
-        Ok(plans)
-    }
-
-    /// Terraform marks a sensitive workspace variable's value only if the configuration also declares it sensitive.
-    async fn may_have_sensitive_inputs(&self, workspace_id: &str) -> Result<bool, ClientError> {
-        let is_sensitive_input = |one: &EffectiveVariable| {
-            one.value.is_none() && (one.category == "terraform" || one.key.starts_with("TF_VAR_"))
-        };
-        match self.effective_variables(workspace_id).await {
-            Ok(found) => Ok(found.had_secrets || found.variables.iter().any(is_sensitive_input)),
-            Err(ClientError::NotFound(_)) => Ok(true),
-            Err(error) => Err(error),
-        }
+        let mut query = vec![("to", to.id.clone())];
+        query.extend(from.as_ref().map(|from| ("from", from.id.clone())));
+        query.extend(show_unmarked.then(|| ("unmarked", "show".to_owned())));
+        let url = self.extension_url(["workspaces", workspace_id, "state-diff"]);
+        Ok(StateDiff { comparison: self.for_state().get_json(url, &query).await?, from, to })
     }
 }

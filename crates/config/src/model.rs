@@ -296,6 +296,8 @@ pub struct WorkspaceConfig {
     /// The definitions of each variable, sensitive or not, by `(is_environment, name)`: the effective one, then the defaults
     /// that it overrides. A variable that only the workspace's own block defines is omitted; use `defined_at` for it.
     pub variable_origins: BTreeMap<(bool, String), Vec<VariableOrigin>>,
+    /// The plain variables whose values come from `file` or `env`, and so may be secret. Each has whether it is an environment variable.
+    pub unlisted: BTreeSet<(bool, String)>,
     /// Options of terraform commands.
     pub command_options: CommandOptions,
     /// Secret backend arguments.
@@ -368,7 +370,7 @@ impl PartialEq for WorkspaceConfig {
         macro_rules! equal {
             ($($field:ident),*) => {{
                 let Self {
-                    $($field,)* variable_origins: _, defined_at: _,
+                    $($field,)* variable_origins: _, unlisted: _, defined_at: _,
                     run_triggers: _, depends_on: _, unmatched_depends_on: _, derived_depends_on: _
                 } = self;
                 $(*$field == other.$field)&&*

@@ -40,6 +40,8 @@ pub struct VariableSetConfig {
     pub environment: IndexMap<String, String>,
     /// Sensitive environment variables. The keys are disjoint from `environment`.
     pub sensitive_environment: IndexMap<String, Sensitive<String>>,
+    /// The plain variables whose values come from `file` or `env`, and so may be secret. Each has whether it is an environment variable.
+    pub unlisted: std::collections::BTreeSet<(bool, String)>,
     /// The location of the block's header.
     pub defined_at: DefinedAt,
 }

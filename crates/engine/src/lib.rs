@@ -72,6 +72,7 @@ pub use consent::waivers::PullRequestOverride;
 pub use context::Parts;
 pub use engine::Engine;
 pub use identity::keys::PublishedKey;
+pub use logs::FormerSecrets;
 pub use logs::watch::LogTail;
 pub use notifications::subscribed;
 pub use people::dependents::{Dependents, ShortRule};

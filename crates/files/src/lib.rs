@@ -8,6 +8,7 @@
 
 mod failure;
 mod hashed;
+mod ignored;
 mod open;
 mod remove_tree;
 mod replace;
@@ -15,6 +16,7 @@ pub mod text;
 
 pub use failure::{Failure, is_transient};
 pub use hashed::{Hashed, sha256};
+pub use ignored::ignore_in_git;
 pub use open::{Found, open, open_at};
 pub use remove_tree::{empty_directory, remove_tree, rename_directory};
 pub use replace::{Replacement, create_private, remove, sync_directory};

@@ -39,6 +39,14 @@ impl AccessLevel {
         }
     }
 
+    /// Returns the permissions of this level in the config file, where `read` shows no secret.
+    pub const fn permissions_in_file(self) -> WorkspacePermissionSet {
+        match self {
+            Self::Read => WorkspacePermissionSet::VIEW,
+            Self::Plan | Self::Write | Self::Admin => self.permissions(),
+        }
+    }
+
     /// The name used in the config file.
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -90,13 +98,17 @@ bitflags! {
         const DELETE = 1 << 16;
         /// Move the workspace to another project.
         const MOVE = 1 << 17;
+        /// View resources, state versions and outputs, with their secrets masked. Reading them includes this.
+        const VIEW_STATE = 1 << 18;
     }
 }
 
 impl WorkspacePermissionSet {
     /// No access: the workspace is invisible.
     pub const NONE: Self = Self::empty();
-    /// The level `read`.
+    /// The config file's level `read`.
+    pub const VIEW: Self = Self::READ_RUNS.union(Self::READ_VARIABLES).union(Self::VIEW_STATE);
+    /// The API's level `read`.
     pub const READ: Self =
         Self::READ_RUNS.union(Self::READ_VARIABLES).union(Self::READ_OUTPUTS).union(Self::READ_STATE);
     /// The level `plan`.
@@ -132,12 +144,12 @@ impl WorkspacePermissionSet {
 
     /// Whether these permissions allow `action`.
     pub const fn allows(self, action: Action) -> bool {
-        self.contains(action.needs())
+        self.intersects(action.needs())
     }
 
-    /// Describes the lowest access level that grants all these permissions.
+    /// Describes the lowest access level that grants one of these permissions, however it is granted.
     pub fn describe_required_access(self) -> &'static str {
-        match AccessLevel::ALL.into_iter().find(|level| level.permissions().contains(self)) {
+        match AccessLevel::ALL.into_iter().find(|level| level.permissions_in_file().intersects(self)) {
             Some(AccessLevel::Read) => "read access",
             Some(AccessLevel::Plan) => "plan access",
             Some(AccessLevel::Write) => "write access",
@@ -335,8 +347,14 @@ pub enum Action {
     WriteState,
     /// Read a full state.
     ReadState,
-    /// Read the outputs of the current state.
+    /// View a state's resources and history, with secrets masked.
+    ViewState,
+    /// Read the values of sensitive outputs.
     ReadOutputs,
+    /// List outputs, without the values of sensitive ones.
+    ViewOutputs,
+    /// Download a configuration, whose files may hold secrets.
+    ReadConfiguration,
     /// Read variables.
     ReadVariables,
     /// Create, update and delete variables.
@@ -371,7 +389,7 @@ impl Action {
         }
     }
 
-    /// Returns the required permission.
+    /// Returns the permissions of which it requires one.
     pub const fn needs(self) -> WorkspacePermissionSet {
         match self {
             Self::Read => WorkspacePermissionSet::READ_RUNS,
@@ -386,6 +404,13 @@ impl Action {
             Self::OverridePolicies => WorkspacePermissionSet::OVERRIDE_POLICIES,
             Self::ReadState => WorkspacePermissionSet::READ_STATE,
             Self::ReadOutputs => WorkspacePermissionSet::READ_OUTPUTS,
+            Self::ViewState => WorkspacePermissionSet::VIEW_STATE.union(WorkspacePermissionSet::READ_STATE),
+            Self::ViewOutputs => {
+                WorkspacePermissionSet::VIEW_STATE.union(WorkspacePermissionSet::READ_OUTPUTS)
+            }
+            Self::ReadConfiguration => {
+                WorkspacePermissionSet::READ_STATE.union(WorkspacePermissionSet::READ_PLAN_JSON)
+            }
             Self::ReadVariables => WorkspacePermissionSet::READ_VARIABLES,
             Self::WriteVariables => WorkspacePermissionSet::WRITE_VARIABLES,
             Self::ManageRunTasks => WorkspacePermissionSet::MANAGE_RUN_TASKS,
@@ -422,8 +447,10 @@ mod tests {
             (Action::ForceUnlock, A, W, "admin access"),
             (Action::ReadPlanJson, A, W, "admin access"),
             (Action::WriteState, W, P, "write access"),
-            (Action::ReadState, R, WorkspacePermissionSet::NONE, "read access"),
-            (Action::ReadOutputs, R, WorkspacePermissionSet::NONE, "read access"),
+            (Action::ViewState, WorkspacePermissionSet::VIEW, WorkspacePermissionSet::NONE, "read access"),
+            (Action::ReadConfiguration, R, WorkspacePermissionSet::VIEW, "plan access"),
+            (Action::ReadState, R, WorkspacePermissionSet::VIEW, "plan access"),
+            (Action::ReadOutputs, R, WorkspacePermissionSet::VIEW, "plan access"),
             (Action::ReadVariables, R, WorkspacePermissionSet::NONE, "read access"),
             (Action::WriteVariables, W, P, "write access"),
             (Action::ManageRunTasks, A, W, "admin access"),

@@ -263,9 +263,14 @@ impl<'s> State<'s> {
         Ok(Attributes { status, provider, values, lines })
     }
 
-    /// What differs from an earlier state: each address with `added`, `removed` or `changed`, and the values.
+    /// What differs from an earlier state: each address with `added`, `removed` or `changed`, and the values. `find` finds the
+    /// workspace's own secrets.
     #[must_use]
-    pub fn changes_since(&self, earlier: &Self) -> Vec<(String, &'static str, Vec<ValueChange>)> {
+    pub fn changes_since(
+        &self,
+        earlier: &Self,
+        find: Find<'_>,
+    ) -> Vec<(String, &'static str, Vec<ValueChange>)> {
         let credentials = Finder::new(&(&earlier.credentials() | &self.credentials()));
         let (before, after) = (earlier.objects(), self.objects());
         let hides_all = earlier.has_unknown_credentials() || self.has_unknown_credentials();
@@ -286,7 +291,8 @@ impl<'s> State<'s> {
             }
             let values = [
                 metadata_changes(&old, &new),
-                tree(old, new, &|text| credentials.matches(text)).values(&mut Placeholders::default()),
+                tree(old, new, &|text| [find(text), credentials.matches(text)].concat())
+                    .values(&mut Placeholders::default()),
             ]
             .concat();
             if action != "changed" || !values.is_empty() {

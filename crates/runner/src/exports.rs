@@ -8,7 +8,7 @@ use std::process::ExitCode;
 
 use lifecycle::StageError;
 
-use crate::mask::is_public_variable;
+use crate::mask::{is_public_variable, is_short_setting};
 use crate::run_files::{open_required, read_json, write_private};
 
 /// The hidden subcommand that follows each hook: `read-exports FILE COLLECTED [PROTECTED]…`.
@@ -73,7 +73,7 @@ pub(crate) fn values(path: &Path) -> Vec<String> {
     String::from_utf8_lossy(&bytes)
         .lines()
         .map(|line| line.split_once('=').unwrap_or(("", line)))
-        .filter(|(name, value)| !is_public_variable(name, value))
+        .filter(|(name, value)| !is_public_variable(name, value) && !is_short_setting(name, value))
         .map(|(_, value)| value.to_owned())
         .collect()
 }

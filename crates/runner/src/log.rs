@@ -6,6 +6,7 @@ use std::io;
 use std::os::unix::fs::FileExt as _;
 
 use crate::printed_state::PrintedStates;
+use crate::results_start::ResultsStart;
 use crate::secrets::Secrets;
 
 /// The stored bytes of a finished log.
@@ -23,6 +24,7 @@ pub struct Log {
     bytes: Bytes,
     secrets: Option<Secrets>,
     states: Option<PrintedStates>,
+    results: Option<ResultsStart>,
 }
 
 /// A log's backing storage.
@@ -52,14 +54,14 @@ impl Bytes {
 /// Opens a log without masking.
 impl From<File> for Log {
     fn from(file: File) -> Self {
-        Self { bytes: Bytes::Growing(file), secrets: None, states: None }
+        Self { bytes: Bytes::Growing(file), secrets: None, states: None, results: None }
     }
 }
 
 impl Log {
     /// A finished log that masks nothing.
     pub fn stored(bytes: impl StoredLog + 'static) -> Self {
-        Self { bytes: Bytes::Stored(Box::new(bytes)), secrets: None, states: None }
+        Self { bytes: Bytes::Stored(Box::new(bytes)), secrets: None, states: None, results: None }
     }
 
     /// Sets the secrets to mask.
@@ -74,9 +76,18 @@ impl Log {
         Self { states, ..self }
     }
 
-    /// Returns the readable length. Unless `over` is set, excludes a suffix that could be the start of a secret.
+    /// Holds back the stage's results until it is over, when the file itself has been masked.
+    #[must_use]
+    pub fn holding(self, results: ResultsStart) -> Self {
+        Self { results: Some(results), ..self }
+    }
+
+    /// Returns the readable length. Unless `over` is set, excludes held results, and a suffix that could be the start of a secret.
     pub fn len(&self, over: bool) -> io::Result<u64> {
-        let length = self.bytes.len()?;
+        let mut length = self.bytes.len()?;
+        if let (Bytes::Growing(file), Some(results), false) = (&self.bytes, &self.results, over) {
+            length = results.within(file, length)?;
+        }
         let Some(mask) = self.secrets.as_ref().filter(|_| !over).and_then(Secrets::mask) else {
             return Ok(length);
         };

@@ -1,4 +1,4 @@
-//! Warns in a plan's log that a change to OpenTofu's state encryption has not reached the state yet.
+//! Tells that a change to OpenTofu's state encryption has not reached the state yet, so that the run needs an apply.
 //!
 //! OpenTofu rewrites the state only in an apply, and plans no change for it. It can read a state of another method or key only
 //! through a `fallback`, so a fallback marks every such migration.
@@ -20,17 +20,24 @@ use crate::state_files::local_states;
 const VARIABLE: &str = "TF_ENCRYPTION";
 const MAX_FILE_BYTES: u64 = 16 << 20;
 
+/// The check's exit status if the state is not what the next apply would write.
+pub const DIFFERS: u8 = 3;
+/// Its exit status if that cannot be told from the state.
+pub const MAY_DIFFER: u8 = 4;
+/// Starts the line of the log that names the methods.
+pub const METHODS: &str = "The state's encryption is ";
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Form {
     Unencrypted,
     Encrypted,
 }
 
-/// The methods of the `state` block.
+/// The references to the methods of the `state` block.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Methods {
-    primary: Option<Form>,
-    fallback: Option<Form>,
+    primary: Option<String>,
+    fallback: Option<String>,
 }
 
 /// Runs in the root module, with the environment of the plan.
@@ -43,15 +50,20 @@ pub fn run_check() -> ExitCode {
         methods.add_file(&String::from_utf8_lossy(&bytes.unwrap_or_default()));
     }
     methods.add_variable(&std::env::var(VARIABLE).unwrap_or_default());
-    if let Some(problem) = methods.problem(|| stored_form(root)) {
-        let workspace = std::env::var("TFC_WORKSPACE_NAME").unwrap_or_default();
-        let _ = writeln!(
-            io::stderr(),
-            "\nWarning: {problem}, because OpenTofu rewrites it only in an apply. If this plan has no changes, apply with \
-             `signalbox run start {workspace} --allow-empty-apply`. Remove the `fallback` block only after an apply."
-        );
-    }
-    ExitCode::SUCCESS
+    let stored = stored_form(root);
+    let Some(problem) = methods.problem(|| stored) else { return ExitCode::SUCCESS };
+    let [primary, fallback] =
+        [&methods.primary, &methods.fallback].map(|method| method.as_deref().unwrap_or_default());
+    let workspace = std::env::var("TFC_WORKSPACE_NAME").unwrap_or_default();
+    let _ = writeln!(
+        io::stderr(),
+        "\nWarning: {problem}, because OpenTofu rewrites it only in an apply. So even a plan without changes is applied, once for these \
+         methods. To repeat that, use `signalbox run start {workspace} --allow-empty-apply`. Remove the `fallback` block only after an \
+         apply.\n\n{METHODS}{}, instead of {}",
+        text::escaped(primary),
+        text::escaped(fallback)
+    );
+    ExitCode::from(if stored.is_some_and(|stored| stored != form_of(primary)) { DIFFERS } else { MAY_DIFFER })
 }
 
 /// The form of the state that Signalbox stores; `None` if there is none, as with another backend.
@@ -70,7 +82,7 @@ impl Methods {
     /// Describes how the state differs from what the next apply would write.
     fn problem(&self, stored: impl FnOnce() -> Option<Form>) -> Option<&'static str> {
         use Form::{Encrypted, Unencrypted};
-        match (self.primary?, self.fallback?, stored()) {
+        match (form_of(self.primary.as_ref()?), form_of(self.fallback.as_ref()?), stored()) {
             (Encrypted, _, Some(Unencrypted)) => Some("the state is still unencrypted"),
             (Encrypted, Unencrypted, None) => Some("the state may still be unencrypted"),
             (Encrypted, Encrypted, _) => Some("the state may still be encrypted with the former key"),
@@ -104,21 +116,22 @@ impl Methods {
     }
 
     fn add_native(&mut self, encryption: &Body<'_>, text: &str) {
-        let method = |body: &Body<'_>| text.get(body.attribute("method")?.value.span.clone()).map(form_of);
+        let method =
+            |body: &Body<'_>| text.get(body.attribute("method")?.value.span.clone()).map(str::to_owned);
         for state in blocks(encryption, "state") {
-            self.primary = method(state).or(self.primary);
-            self.fallback = blocks(state, "fallback").find_map(method).or(self.fallback);
+            self.primary = method(state).or(self.primary.take());
+            self.fallback = blocks(state, "fallback").find_map(method).or(self.fallback.take());
         }
     }
 
     fn add_json(&mut self, encryption: &Node) {
         let method = |body: &Node| match properties(body, "method").next()? {
-            Node::String(reference) => Some(form_of(reference)),
+            Node::String(reference) => Some(reference.to_string()),
             _ => None,
         };
         for state in properties(encryption, "state") {
-            self.primary = method(state).or(self.primary);
-            self.fallback = properties(state, "fallback").find_map(method).or(self.fallback);
+            self.primary = method(state).or(self.primary.take());
+            self.fallback = properties(state, "fallback").find_map(method).or(self.fallback.take());
         }
     }
 }
@@ -148,7 +161,6 @@ mod tests {
         let native =
             "state {\nmethod = method.aes_gcm.unencrypted\nfallback { method = method.unencrypted.old }\n}";
         let json = r#"{"state": {"method": "method.aes_gcm.a", "fallback": [{"method": "${method.unencrypted.b}"}]}}"#;
-        let expected = Methods { primary: Some(Encrypted), fallback: Some(Unencrypted) };
         for (file, variable) in [
             (format!("locals {{}}\nterraform {{\nencryption {{\n{native}\n}}\n}}"), ""),
             (format!(r#"{{"terraform": {{"encryption": {json}}}}}"#), ""),
@@ -158,7 +170,8 @@ mod tests {
             let mut methods = Methods::default();
             methods.add_file(&file);
             methods.add_variable(variable);
-            assert_eq!(methods, expected, "{file} {variable}");
+            let forms = [methods.primary, methods.fallback].map(|method| method.as_deref().map(form_of));
+            assert_eq!(forms, [Some(Encrypted), Some(Unencrypted)], "{file} {variable}");
         }
     }
 
@@ -173,7 +186,12 @@ mod tests {
             (Unencrypted, Some(Encrypted), None, Some("the state may still be encrypted")),
             (Unencrypted, Some(Encrypted), Some(Unencrypted), None),
         ] {
-            assert_eq!(Methods { primary: Some(primary), fallback }.problem(|| stored), expected);
+            let method =
+                |form| if form == Encrypted { "method.aes_gcm.a" } else { "method.unencrypted.a" }.to_owned();
+            assert_eq!(
+                Methods { primary: Some(method(primary)), fallback: fallback.map(method) }.problem(|| stored),
+                expected
+            );
         }
     }
 }

@@ -41,6 +41,8 @@ impl DataDir {
             )));
         }
         let lock = lock(&path)?;
+        // The daemon must still start on a full disk.
+        let _ = files::ignore_in_git(&path);
         let claimed_at = lock.metadata().and_then(|metadata| metadata.modified());
         let claimed_at = claimed_at.map_err(|error| Error::data_dir(&path, &error))?;
         let claimed = Self { path, claimed_at, _lock: lock };

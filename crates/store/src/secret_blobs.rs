@@ -40,7 +40,7 @@ impl Blobs {
     /// Returns a variable's value, reading its blob if it is sensitive.
     pub async fn variable_value(&self, variable: &Variable) -> Result<String, Error> {
         match &variable.value {
-            VariableValue::Clear(text) => Ok(text.clone()),
+            VariableValue::Clear(text) | VariableValue::Unlisted(text) => Ok(text.clone()),
             VariableValue::Sensitive(digest) => self.read_secret(*digest).await,
         }
     }

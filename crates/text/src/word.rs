@@ -39,15 +39,32 @@ pub fn is_attribute_name(key: &[u8]) -> bool {
 /// `text` can be a log, a value, or a value with JSON escapes.
 #[must_use]
 pub fn is_value(text: &[u8], range: &Range<usize>) -> bool {
+    let (before, after) = &surroundings(text, range);
+    let word = &text[range.clone()];
+    let is_terraforms = TERRAFORM_WORDS.split(' ').any(|own| own.as_bytes().eq_ignore_ascii_case(word));
+    !(is_joined(before, after) || is_name(before, after) || is_terraforms && is_in_sentence(before, after))
+}
+
+/// Whether the text at `range` is all of a value: of `text` itself, of a quoted string, or of what a line assigns or prints.
+#[must_use]
+pub fn is_whole_value(text: &[u8], range: &Range<usize>) -> bool {
+    let (before, after) = surroundings(text, range);
+    let is_quoted = before.ends_with('"') && after.starts_with('"');
+    let starts = before.is_empty() || ["=", "= ", "-> ", "): "].iter().any(|start| before.ends_with(start));
+    let ends = after.is_empty() || after == "]" || after.starts_with(" -> ");
+    (is_quoted || starts && ends) && !is_name(&before, &after)
+}
+
+/// The rest of the line on each side of `range`, without colours and JSON escapes.
+fn surroundings(text: &[u8], range: &Range<usize>) -> (String, String) {
     let plain =
         |bytes| without_colours(&String::from_utf8_lossy(bytes)).replace(r"\n", "\n").replace(r#"\""#, "\"");
     let before = plain(&text[range.start.saturating_sub(CONTEXT_BYTES)..range.start]);
     let after = plain(&text[range.end..text.len().min(range.end + CONTEXT_BYTES)]);
-    let before = before.rsplit('\n').next().unwrap_or_default();
-    let after = after.split('\n').next().unwrap_or_default();
-    let word = &text[range.clone()];
-    let is_terraforms = TERRAFORM_WORDS.split(' ').any(|own| own.as_bytes().eq_ignore_ascii_case(word));
-    !(is_joined(before, after) || is_name(before, after) || is_terraforms && is_in_sentence(before, after))
+    (
+        before.rsplit('\n').next().unwrap_or_default().to_owned(),
+        after.split('\n').next().unwrap_or_default().to_owned(),
+    )
 }
 
 fn is_letter(char: char) -> bool {

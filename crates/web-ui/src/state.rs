@@ -4,9 +4,10 @@ use askama::Template;
 use axum::extract::{Form, Path, Query};
 use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
-use client::{ClientError, LockedBy, StateChange, StateDiff, StateHistoryEntry, StateOutput, StateVersion};
+use client::{ClientError, LockedBy, StateDiff, StateHistoryEntry, StateOutput, StateVersion};
 use review::edits::Row;
 use serde::Deserialize;
+use wire::{StateChange, StateComparison};
 
 use crate::frame::{Layout, page};
 use crate::problem::{Problem, Result, unless_hidden};
@@ -160,9 +161,10 @@ pub(crate) async fn diff(
 ) -> Result<Html<String>> {
     let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "state").await?;
     let show_unmarked = query.unmarked.as_deref() == Some("show");
-    let StateDiff { from, to, changes, hides_all_values, hides_unmarked_resources, .. } = client
+    let StateDiff { from, to, comparison } = client
         .state_diff(&head.workspace.id, query.from.as_deref(), query.to.as_deref(), show_unmarked)
         .await?;
+    let StateComparison { changes, hides_all_values, hides_unmarked_resources } = comparison;
     let with_rows = |mut change: StateChange| {
         let rows = change.values.drain(..).flat_map(|value| value.lines()).map(Row::from).collect();
         (change, rows)

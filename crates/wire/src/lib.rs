@@ -67,6 +67,7 @@ mod search;
 mod settings;
 mod ssh_key;
 mod stage;
+mod state_diff;
 mod state_resource;
 mod state_version;
 mod stream;
@@ -188,6 +189,7 @@ pub use stage::{
     PlanActions, PlanAttributes, PlanExport, PlanExportAttributes, PlanExportRelationships, PlanPermissions,
     PlanRelationships, ResourceCounts, SENTINEL_MOCKS,
 };
+pub use state_diff::{StateChange, StateComparison};
 pub use state_resource::{ResourceDetails, ResourceEvent};
 pub use state_version::{
     Counts, NewStateVersion, ResourceBlock, StateContents, StateOutput, StateOutputAttributes, StateResource,

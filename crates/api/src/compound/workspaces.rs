@@ -171,7 +171,7 @@ impl Reader {
             }
             if let Some(state) = workspace.current_state_version.and_then(|id| states.get(&id)) {
                 let access = self.user.access(workspace);
-                if include.has("outputs") && access.allows(Action::ReadOutputs) {
+                if include.has("outputs") && access.allows(Action::ViewOutputs) {
                     for output in self.included_outputs(state).await? {
                         let output = state_version::output_of_workspace(state.id, output);
                         let named = along.outputs.entry(workspace.id).or_default();
@@ -179,7 +179,7 @@ impl Reader {
                         included.add(&output);
                     }
                 }
-                if include.has("current_state_version") && access.allows(Action::ReadState) {
+                if include.has("current_state_version") && access.allows(Action::ViewState) {
                     let names = self.output_names(state).await?;
                     included.add(&self.state_version_resource(state, Some(&names)));
                 }

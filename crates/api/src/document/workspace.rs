@@ -60,7 +60,7 @@ fn permissions(
             && (workspace.removed_at.is_none() || deletes && workspace.orphaned.is_some()),
         can_read_run: may(Action::Read),
         can_read_state_versions: may(Action::ReadState),
-        can_read_state_outputs: may(Action::ReadOutputs),
+        can_read_state_outputs: may(Action::ViewOutputs),
         can_create_state_versions: may(Action::WriteState),
         can_lock: may(Action::Lock),
         can_unlock: may(Action::Lock),

@@ -38,6 +38,7 @@ impl Definitions {
             .chain(block.environment.iter().map(|(key, value)| (true, key, Some(value.clone()))))
             .chain(block.sensitive_environment.keys().map(|key| (true, key, None)));
         for (is_environment, key, value) in all {
+            let value = value.filter(|_| !block.unlisted.contains(&(is_environment, key.clone())));
             let Some(origins) = block.variable_origins.get(&(is_environment, key.clone())) else {
                 self.add(is_environment, key, value, format!("workspace at {}", block.defined_at));
                 continue;
@@ -71,7 +72,7 @@ pub(super) async fn list(
         };
         let value = match &data.value {
             VariableValue::Clear(text) => Some(text.clone()),
-            VariableValue::Sensitive(_) => None,
+            VariableValue::Sensitive(_) | VariableValue::Unlisted(_) => None,
         };
         definitions.add(data.category == VariableCategory::Env, &data.key, value, source);
     }

@@ -1,7 +1,7 @@
 //! Config file workspace settings that have no equivalent in the Terraform Enterprise API.
 
 use config::{VcsConfig, WorkspaceConfig};
-
+use lifecycle::AccessLevel;
 use store::Origin;
 use wire::{FileSetting, FileSettings};
 
@@ -26,11 +26,19 @@ pub(super) async fn show(
         )
     });
     Ok(Plain(FileSettings {
-        teams: block.access.iter().map(|(team, level)| setting(team, level.as_str())).collect(),
+        teams: block.access.iter().map(|(team, level)| setting(team, describe(*level))).collect(),
         hooks: hooks.collect(),
         vcs: block.vcs.as_deref().map(vcs).unwrap_or_default(),
         schedules: schedules(block),
     }))
+}
+
+/// A grant of the API with the same name can download the state.
+const fn describe(level: AccessLevel) -> &'static str {
+    match level {
+        AccessLevel::Read => "read, without downloads or secrets",
+        AccessLevel::Plan | AccessLevel::Write | AccessLevel::Admin => level.as_str(),
+    }
 }
 
 fn setting(name: &str, value: impl std::fmt::Display) -> FileSetting {

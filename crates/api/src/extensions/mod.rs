@@ -31,6 +31,7 @@ mod review;
 mod run;
 mod search;
 mod sse;
+mod state_diff;
 mod state_edit;
 mod tfrun;
 mod tokens;
@@ -128,19 +129,24 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Searches workspaces by resource address, provider, module or engine version.")
             .parameters(&search::PARAMETERS)
             .to(search::search),
-        get("/api/signalbox/v1/workspaces/{workspace}/addresses", Action::ReadState)
+        get("/api/signalbox/v1/workspaces/{workspace}/addresses", Action::ViewState)
             .summary("Lists the addresses of all resources in the current state.")
             .conflicts()
             .unaudited(NO_STATE_VALUES)
             .to(addresses::list),
-        get("/api/signalbox/v1/workspaces/{workspace}/known-addresses", Action::ReadState)
+        get("/api/signalbox/v1/workspaces/{workspace}/known-addresses", Action::ViewState)
             .summary("Lists the addresses of the resources as of the last run, also with another backend.")
             .unaudited(NO_STATE_VALUES)
             .to(addresses::indexed),
-        get("/api/signalbox/v1/workspaces/{workspace}/resource", Action::ReadState)
+        get("/api/signalbox/v1/workspaces/{workspace}/resource", Action::ViewState)
             .summary("Reads a resource's attributes, except secrets, and the runs and states that changed it.")
             .parameters(&resource::PARAMETERS)
             .to(resource::show),
+        get("/api/signalbox/v1/workspaces/{workspace}/state-diff", Action::ViewState)
+            .summary("Compares two state versions, without their secrets.")
+            .parameters(&state_diff::PARAMETERS)
+            .conflicts()
+            .to(state_diff::show),
         get("/api/signalbox/v1/workspaces/{workspace}/status", Action::Read)
             .summary("Says whether a workspace is up to date, or why not.")
             .to(workspace_status::show),

@@ -77,7 +77,7 @@ async fn attributes(on: &OnWorkspace, address: &str) -> Result<std::result::Resu
     let (mask, address) = (api.engine().mask_of(&on.workspace).await?, address.to_owned());
     let share = api.budget().take(2 * version.size).await?;
     let bytes = api.store().blobs().read(on.reader.content(&version)?).await?;
-    let plans = latest_plans(on, version.run).await?;
+    let plans = latest_plans(on, version.run.as_slice()).await?;
     Ok(async_util::blocking(move || {
         let _share = share;
         let mut state = State::parse(&bytes).map_err(|error| error.to_string())?;
@@ -94,16 +94,16 @@ async fn attributes(on: &OnWorkspace, address: &str) -> Result<std::result::Resu
     .await)
 }
 
-/// The JSON of the workspace's latest plan, and of the plan that wrote its state.
-async fn latest_plans(on: &OnWorkspace, writer: Option<RunId>) -> Result<Vec<Blob>> {
+/// The JSON of the workspace's latest plan, and of the plans that wrote its states.
+pub(super) async fn latest_plans(on: &OnWorkspace, writers: &[RunId]) -> Result<Vec<Blob>> {
     let store = on.reader.api.store();
     let filter = RunFilter { workspace: Some(on.workspace.id), ..RunFilter::default() };
     let recent = store.newest_runs(&filter, PageRequest::first(RECENT_RUNS)).await?.items;
-    let writers = store.runs_with(writer.as_slice()).await?;
+    let writers = store.runs_with(writers).await?;
     let json = |run: &Run| run.plan.as_ref()?.plan_json;
     let mut plans = Vec::new();
     for digest in
-        BTreeSet::from_iter(recent.iter().find_map(json).into_iter().chain(writers.values().find_map(json)))
+        BTreeSet::from_iter(recent.iter().find_map(json).into_iter().chain(writers.values().filter_map(json)))
     {
         plans.extend(store::unless_lost(store.blobs().open(digest).await)?);
     }

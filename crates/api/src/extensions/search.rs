@@ -39,7 +39,7 @@ pub(super) async fn search(
     let mut result = SearchResult::default();
     for (id, (mut matches, mut count), resources) in found {
         let Some(workspace) = workspaces.get(&id) else { continue };
-        if reader.user.access(workspace).allows(Action::ReadState) {
+        if reader.user.access(workspace).allows(Action::ViewState) {
             matches.extend(resources.0);
             count += resources.1;
         }

@@ -30,7 +30,9 @@ impl Audit {
     pub(super) fn by_default(method: &Method, permission: Permission) -> Self {
         let reads_state = matches!(
             permission,
-            Permission::Workspace(Action::ReadState | Action::ReadOutputs | Action::ReadPlanJson)
+            Permission::Workspace(
+                Action::ReadState | Action::ViewState | Action::ViewOutputs | Action::ReadPlanJson
+            )
         );
         if method != Method::GET || reads_state { Self::Recorded } else { Self::NotNeeded }
     }

@@ -28,7 +28,10 @@ impl Purpose {
         match (self, permission) {
             _ if allow_run_tokens => Ok(()),
             (Self::Any, _)
-            | (Self::States, Permission::Workspace(Action::ReadState | Action::ReadOutputs))
+            | (
+                Self::States,
+                Permission::Workspace(Action::ReadState | Action::ViewState | Action::ViewOutputs),
+            )
             | (Self::Review(_), Permission::Workspace(_) | Permission::RunTaskToken) => Ok(()),
             (Self::States, _) => {
                 Err(ApiError::other_purpose("the token of a run reads states and their outputs"))

@@ -66,7 +66,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .summary("Reads a configuration version.")
             .includes(&INCLUDES)
             .to(read),
-        get("/api/v2/configuration-versions/{configuration_version}/download", Action::Read)
+        get("/api/v2/configuration-versions/{configuration_version}/download", Action::ReadConfiguration)
             .summary("Downloads the content of a configuration version.")
             .to(download),
         get("/api/v2/configuration-versions/{configuration_version}/ingress-attributes", Action::Read)
@@ -76,7 +76,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .summary("Reads the configuration version of a run.")
             .includes(&INCLUDES)
             .to(of_run),
-        get("/api/v2/runs/{run}/configuration-version/download", Action::Read)
+        get("/api/v2/runs/{run}/configuration-version/download", Action::ReadConfiguration)
             .summary("Downloads the configuration of a run.")
             .to(download_of_run),
     ];

@@ -54,14 +54,14 @@ pub(super) fn operations() -> Vec<Operation> {
             .to(move |on, _: AuthorizedRequest| change_backing(on, change))
     });
     let others = vec![
-        get("/api/v2/state-versions", Action::ReadState)
+        get("/api/v2/state-versions", Action::ViewState)
             .summary("Lists state versions by organization and workspace name.")
             .includes(&INCLUDES)
             .parameters(&WORKSPACE)
             .parameters(&STATUS)
             .unaudited(NO_STATE_VALUES)
             .to(search),
-        get("/api/v2/workspaces/{workspace}/state-versions", Action::ReadState)
+        get("/api/v2/workspaces/{workspace}/state-versions", Action::ViewState)
             .summary("Lists the state versions of a workspace.")
             .includes(&INCLUDES)
             .parameters(&STATUS)
@@ -71,22 +71,22 @@ pub(super) fn operations() -> Vec<Operation> {
             .summary("Rolls back to an earlier state version, by copying it.")
             .conflicts()
             .to(roll_back),
-        get("/api/v2/workspaces/{workspace}/resources", Action::ReadState)
+        get("/api/v2/workspaces/{workspace}/resources", Action::ViewState)
             .summary("Lists the resources in the current state.")
             .conflicts()
             .unaudited(NO_STATE_VALUES)
             .to(resources),
-        get("/api/v2/workspaces/{workspace}/current-state-version", Action::ReadState)
+        get("/api/v2/workspaces/{workspace}/current-state-version", Action::ViewState)
             .summary("Reads the current state version.")
             .includes(&INCLUDES)
             .unaudited(NO_STATE_VALUES)
             .to(current),
-        get("/api/v2/workspaces/{workspace}/current-state-version-outputs", Action::ReadOutputs)
+        get("/api/v2/workspaces/{workspace}/current-state-version-outputs", Action::ViewOutputs)
             .summary("Lists the outputs of the current state version.")
             .conflicts()
             .unaudited(NO_STATE_VALUES)
             .to(current_outputs),
-        get("/api/v2/state-versions/{state_version}", Action::ReadState)
+        get("/api/v2/state-versions/{state_version}", Action::ViewState)
             .summary("Reads a state version.")
             .includes(&INCLUDES)
             .unaudited(NO_STATE_VALUES)
@@ -97,12 +97,12 @@ pub(super) fn operations() -> Vec<Operation> {
         get("/api/v2/state-versions/{state_version}/json-download", Action::ReadState)
             .summary("Downloads a state in `terraform show -json` format, if available.")
             .to(download_json),
-        get("/api/v2/state-versions/{state_version}/outputs", Action::ReadOutputs)
+        get("/api/v2/state-versions/{state_version}/outputs", Action::ViewOutputs)
             .summary("Lists the outputs of a state version.")
             .conflicts()
             .unaudited(NO_STATE_VALUES)
             .to(outputs),
-        get("/api/v2/state-version-outputs/{state_version_output}", Action::ReadOutputs)
+        get("/api/v2/state-version-outputs/{state_version_output}", Action::ViewOutputs)
             .summary("Reads an output, with its value even if it is sensitive.")
             .conflicts()
             .to(output),
@@ -292,6 +292,13 @@ async fn output(on: OnOutput, _: AuthorizedRequest) -> Result<One<StateOutputAtt
     };
     let not_found = || ApiError::not_found(on.id.described());
     let output = outputs.into_iter().find(|output| on.id.matches(output)).ok_or_else(not_found)?;
+    if output.sensitive {
+        on.reader
+            .api
+            .engine()
+            .workspace_for(on.reader.user.principal(), on.workspace.id, Action::ReadOutputs)
+            .await?;
+    }
     Ok(state_version::single_output(on.id.state_version, output).into())
 }
 

@@ -147,6 +147,7 @@ impl Block<'_> {
 
     fn variable_set(&self) -> VariableSetConfig {
         VariableSetConfig {
+            unlisted: Default::default(),
             description: String::new(),
             global: self.value("global"),
             priority: self.value("priority"),
@@ -194,6 +195,7 @@ impl Block<'_> {
             defined_at: self.defined_at(),
             renamed_from: self.value("renamed_from"),
             variable_origins: BTreeMap::new(),
+            unlisted: Default::default(),
             adopt: self.value("adopt"),
             variables: self.blank("variables"),
             environment: self.blank("environment"),

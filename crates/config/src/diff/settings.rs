@@ -536,6 +536,7 @@ fn variable_set(set: &VariableSetConfig, block: &mut Block) {
         sensitive_variables,
         environment,
         sensitive_environment,
+        unlisted: _,
         defined_at: _,
     } = set;
     block.hide("description", description);
@@ -561,6 +562,7 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
     let WorkspaceConfig {
         name: _,
         variable_origins: _,
+        unlisted: _,
         defined_at: _,
         description,
         source,

@@ -1,6 +1,6 @@
 //! Plain and sensitive maps: Terraform variables, environment variables, backend arguments and policy parameters.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use hcl_functions::{Entry, Node, Value};
 use hcl_reader::{Attribute, Block, Expression, Kind};
@@ -83,6 +83,27 @@ pub(super) fn hide_unless_host_call(value: &Expression<'_>, context: &mut Contex
 /// Reads `variables` and `sensitive_variables`, reporting and skipping invalid entries.
 pub(crate) fn variables(fields: &Fields<'_>, context: &mut Context<'_>) -> Values {
     values(fields, ["variables", "sensitive_variables"], "terraform variable", "variable", "_-", context)
+}
+
+/// The plain variables whose values come from `file` or `env`, each with whether it is an environment variable.
+pub(super) fn unlisted(fields: &Fields<'_>) -> BTreeSet<(bool, String)> {
+    let of = |(is_environment, name)| {
+        let entries = match fields.node(name) {
+            Some(Node { value: Value::Map(entries), .. }) => &entries[..],
+            _ => &[],
+        };
+        let external = entries.iter().filter(|entry| is_external(&entry.value));
+        external.map(move |entry| (is_environment, entry.key.clone()))
+    };
+    [(false, "variables"), (true, "environment")].into_iter().flat_map(of).collect()
+}
+
+fn is_external(node: &Node) -> bool {
+    node.origin.is_secret()
+        || match &node.value {
+            Value::Map(entries) => entries.iter().any(|entry| is_external(&entry.value)),
+            _ => node.items().unwrap_or_default().iter().any(is_external),
+        }
 }
 
 /// Reads `parameters` and `sensitive_parameters`, reporting and skipping invalid entries.

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use hcl_reader::Block;
 use lifecycle::names::MAX_LITERAL_BYTES;
 
-use super::settings::{environment, hide_sensitive_literals, variables, warn_about_variables_set_twice};
+use super::settings::{
+    environment, hide_sensitive_literals, unlisted, variables, warn_about_variables_set_twice,
+};
 use super::team::unknown;
 use crate::context::{Context, Issue};
 use crate::decode::List;
@@ -39,6 +41,7 @@ pub(crate) fn variable_set(name: &str, block: &Block<'_>, context: &mut Context<
         sensitive_variables,
         environment,
         sensitive_environment,
+        unlisted: unlisted(&fields),
         defined_at: context.defined_at(&span),
     }
 }

@@ -188,6 +188,7 @@ fn workspace(
         environment,
         sensitive_environment,
         variable_origins,
+        unlisted: super::settings::unlisted(fields),
         command_options,
         sensitive_backend_config,
         retention,

@@ -13,6 +13,8 @@ use tokio::sync::{Mutex, OnceCell};
 pub(crate) struct LiveLog {
     /// The state dumps in an apply log.
     pub(crate) states: PrintedStates,
+    /// Where the part begins that is held until the stage ends.
+    pub(crate) results: runner::ResultsStart,
     /// The credentials that were known when the stage began.
     pub(crate) at_start: Arc<OnceCell<Arc<Maskable>>>,
     /// Those that were read last.

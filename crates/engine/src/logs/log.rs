@@ -28,7 +28,9 @@ impl StoredLog for BlobLog {
 /// Implements [`Engine::open_log`](crate::Engine::open_log).
 pub(crate) async fn open(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
     let Some(log) = open_unmasked(context, run, stage).await? else { return Ok(None) };
-    let states = (stage == Stage::Apply).then(|| context.logs.live(run, stage).states);
+    let live = context.logs.live(run, stage);
+    let log = if stage == Stage::PolicyCheck { log } else { log.holding(live.results) };
+    let states = (stage == Stage::Apply).then_some(live.states);
     // They are already masked in a stored log.
     let marked =
         if run.logs.contains_key(&stage) { Vec::new() } else { marked::so_far(context, run, stage).await? };

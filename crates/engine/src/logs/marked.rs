@@ -1,5 +1,6 @@
 //! Collects the credentials that Terraform marks as sensitive in a run's plan, and in its workspace's state.
 
+use std::fs::File;
 use std::io::Read as _;
 use std::sync::Arc;
 
@@ -20,7 +21,21 @@ pub(crate) async fn mask(
     run: &Run,
     stage: Stage,
 ) -> Result<Option<Arc<Mask>>, store::Error> {
-    secrets::mask_of(now(context, run, stage).await?.all.clone()).await
+    let mut texts = now(context, run, stage).await?.all.clone();
+    if stage == Stage::Apply {
+        // The state of another backend, or one that OpenTofu encrypts.
+        let path = RunDir::new(&context.data_dir, run.id).pulled_state();
+        texts.extend(
+            blocking(move || Maskable::of(&[], &contents(open_optional(&path).ok().flatten())).all).await,
+        );
+    }
+    secrets::mask_of(texts).await
+}
+
+/// Empty if the file is missing or unreadable.
+fn contents(file: Option<File>) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    file.and_then(|mut file| file.read_to_end(&mut bytes).ok()).map(|_| bytes).unwrap_or_default()
 }
 
 /// The values for the log of a running stage: those that were known when it began.
@@ -55,14 +70,7 @@ pub(crate) async fn now(context: &Context, run: &Run, stage: Stage) -> Result<Ar
     };
     let (plan_json, state_json) = (read(stored).await?, read(state).await?);
     let values = blocking(move || {
-        let of_file = || {
-            let mut json = Vec::new();
-            file?.read_to_end(&mut json).ok().map(|_| json)
-        };
-        Arc::new(Maskable::of(
-            &plan_json.or_else(of_file).unwrap_or_default(),
-            &state_json.unwrap_or_default(),
-        ))
+        Arc::new(Maskable::of(&plan_json.unwrap_or_else(|| contents(file)), &state_json.unwrap_or_default()))
     });
     Ok(latest.insert(Marked { plan, state, values: values.await }).values.clone())
 }

@@ -23,6 +23,7 @@ mod provider_schemas;
 mod recover;
 mod reviewed;
 mod stale_states;
+mod state_encryption;
 mod verify;
 
 pub(crate) use apply::conclude_late;

@@ -15,7 +15,7 @@ use super::configuration::store_configuration;
 use super::diagnostic::append_module_advice;
 use super::plan_files::{make_durable, read_plan};
 use super::reviewed;
-use super::{ancestry, basis, changed_versions, inputs, provenance, stale_states, verify};
+use super::{ancestry, basis, changed_versions, inputs, provenance, stale_states, state_encryption, verify};
 use crate::consent::of_plan::approvals_of;
 use crate::context::Context;
 use crate::logs::secrets;
@@ -72,6 +72,11 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
             None => (PlanOutcome::Failed, detailed_reason(ended, context, run).await),
         },
     };
+    if let Some(result) = created.filter(|_| outcome == PlanOutcome::NoChanges)
+        && Box::pin(state_encryption::needs_apply(context, run, result)).await?
+    {
+        outcome = PlanOutcome::Changes;
+    }
     if let Some(why) = &mut why {
         context.runner.suspect_providers(&run_dir, why);
         *why = Box::pin(append_module_advice(context, run, ended, std::mem::take(why))).await;

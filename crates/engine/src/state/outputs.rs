@@ -1,9 +1,12 @@
 //! Records the outputs of a state that the daemon cannot read: one in an external backend, or one that OpenTofu encrypted.
 
-use std::io::BufReader;
+use std::collections::BTreeMap;
+use std::io::Read as _;
 use std::path::Path;
 
 use lifecycle::id::WorkspaceId;
+use review::Maskable;
+use runner::Mask;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use source_fetch::DetectedStorage;
@@ -40,11 +43,21 @@ pub(crate) async fn record(
             _ => return Ok(()),
         },
     };
-    let (json, path) = (open_required(file)?, file.to_owned());
+    let (mut json, path) = (open_required(file)?, file.to_owned());
     let read = async_util::spawn_blocking(move || {
-        let outputs = serde_json::from_reader::<_, Document>(BufReader::new(json)).ok()?.outputs();
-        let reduced =
-            format!(r#"{{"version":4,"outputs":{}}}"#, outputs.as_deref().map_or("{}", RawValue::get));
+        let mut bytes = Vec::new();
+        json.read_to_end(&mut bytes).ok()?;
+        let outputs = serde_json::from_slice::<Document>(&bytes).ok()?.outputs();
+        let mut outputs: BTreeMap<String, BTreeMap<String, Box<RawValue>>> =
+            serde_json::from_str(outputs.as_deref().map_or("{}", RawValue::get)).ok()?;
+        // The record has no resources that could tell later what is a credential. The file is a plan or a state.
+        let credentials = Mask::of(&Maskable::of(&bytes, &bytes).all);
+        for output in outputs.values_mut() {
+            if credentials.iter().zip(output.get("value")).any(|(mask, value)| mask.is_in(value.get())) {
+                output.insert("sensitive".to_owned(), RawValue::from_string("true".to_owned()).ok()?);
+            }
+        }
+        let reduced = format!(r#"{{"version":4,"outputs":{}}}"#, serde_json::to_string(&outputs).ok()?);
         store::state_outputs(reduced.as_bytes(), &path).is_ok().then_some(reduced)
     });
     let Some(reduced) = read.await.map_err(|error| StageError::from_join_error(&error))? else {

@@ -169,6 +169,8 @@ impl Declaration<'_> {
         for SetVariable { category, key, text, hcl, is_sensitive } in variables(set) {
             let value = if is_sensitive {
                 VariableValue::Sensitive(self.blobs[&text])
+            } else if set.unlisted.contains(&(category == VariableCategory::Env, key.clone())) {
+                VariableValue::Unlisted(text)
             } else {
                 VariableValue::Clear(text)
             };

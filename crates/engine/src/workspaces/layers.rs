@@ -84,7 +84,7 @@ mod tests {
     fn values(variables: &[&Object<Variable>]) -> Vec<String> {
         let value = |one: &&Object<Variable>| match &one.data.value {
             VariableValue::Clear(value) => value.clone(),
-            VariableValue::Sensitive(_) => unreachable!("none is sensitive"),
+            _ => unreachable!("all are clear"),
         };
         variables.iter().map(value).collect()
     }

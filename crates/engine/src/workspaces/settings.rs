@@ -304,6 +304,7 @@ pub(super) fn from_config(config: &Config, workspace: &WorkspaceConfig) -> Setti
         run_tasks: _,
         hooks,
         variable_origins: _,
+        unlisted: _,
         defined_at: _,
     } = workspace;
     let exposed = sensitive_variables.iter().map(|(name, value)| (name.clone(), value.expose().clone()));

@@ -153,9 +153,14 @@ fn walk<'v>(
     }
 }
 
-/// Collects every string and number in `value`, except the public fields of credentials.
+const MIN_PART_BYTES: usize = 4;
+
+/// Collects every string and number in `value`, except the public fields of credentials, and parts as short as a count or a flag.
 pub fn leaves(value: &Value, texts: &mut Vec<String>) {
-    walk(value, &[], &mut Vec::new(), &mut |_, text, is_public| texts.extend((!is_public).then_some(text)));
+    let min = if value.is_array() || value.is_object() { MIN_PART_BYTES } else { 0 };
+    walk(value, &[], &mut Vec::new(), &mut |_, text, is_public| {
+        texts.extend((!is_public && text.len() >= min).then_some(text));
+    });
 }
 
 /// The values that [`leaves`] leaves out. Another field can hold the same value as a secret.

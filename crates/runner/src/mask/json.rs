@@ -111,7 +111,7 @@ impl Finders<'_> {
     }
 }
 
-/// Masks the characters of strings that hold a secret, and replaces such numbers with `null`. Returns whether there were any.
+/// Masks the characters of strings that hold a secret, and replaces such numbers with `null`, or a string if that is too long. Returns whether there were any.
 pub(super) fn mask(json: &mut [u8], finders: &Finders<'_>) -> bool {
     // Each enclosing object or array, and whether it is an object.
     let (mut enclosing, mut part, mut is_key) = (Vec::new(), Part::Fields, false);
@@ -151,10 +151,11 @@ pub(super) fn mask(json: &mut [u8], finders: &Finders<'_>) -> bool {
                     .take_while(|byte| byte.is_ascii_digit() || b"+-.eE".contains(byte))
                     .count();
                 let source = &mut json[start..at];
-                if !finders.find(part, source).is_empty()
-                    && let Some((null, padding)) = source.split_at_mut_checked(4)
-                {
-                    null.copy_from_slice(b"null");
+                let stand_in =
+                    [&b"null"[..], br#""*""#, br#""""#].into_iter().find(|one| one.len() <= source.len());
+                if let Some(stand_in) = stand_in.filter(|_| !finders.find(part, source).is_empty()) {
+                    let (start, padding) = source.split_at_mut(stand_in.len());
+                    start.copy_from_slice(stand_in);
                     padding.fill(b' ');
                     is_masked = true;
                 }

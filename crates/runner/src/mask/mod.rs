@@ -7,9 +7,8 @@
 //! Matching accounts for Terraform's own transformations: HCL and JSON quoting, encoding functions, structured display
 //! of JSON, and indented, prefixed, coloured or wrapped lines (`spelling`, `gap`).
 //!
-//! Masking is best effort. It misses values that are hashed, split or otherwise transformed, and ignores those shorter
-//! than `MIN_SECRET_BYTES` bytes, which would match too much. Public parts are not masked on their own (`credentials`,
-//! `names`). A secret that is an ordinary word is masked only where it is a value ([`text::word`]).
+//! Masking is best effort. It misses values that are hashed, split or otherwise transformed. Public parts are not masked on
+//! their own (`credentials`, `names`). A secret that is short, or an ordinary word, is masked only where it is a value ([`text::word`]).
 //!
 //! Building and applying a mask take linear time. Secrets can have megabytes, so do both on a blocking thread.
 
@@ -33,9 +32,10 @@ use text::word;
 
 pub use credentials::{leaves, public_leaves};
 pub use names::is_public_variable;
-pub(crate) use names::is_public_when_passed;
+pub(crate) use names::{is_public_when_passed, is_short_setting};
 use pattern::{longest_match, patterns};
 use search::{Matches, merged, search};
+use spelling::{MIN_SECRET_BYTES, MIN_WORD_BYTES};
 use trie::{GAP, Trie};
 
 /// The chunk size for masking a file.
@@ -102,15 +102,16 @@ fn reach(patterns: &[Vec<u8>]) -> usize {
 }
 
 impl Mask {
-    /// Builds a mask, or returns `None` if no value is long enough to mask. If the values are too large, the mask withholds
+    /// Builds a mask, or returns `None` if there is nothing to mask. If the values are too large, the mask withholds
     /// every text.
     pub fn of(texts: &[String]) -> Option<Self> {
         let Ok(patterns) = all_patterns(texts).inspect_err(|error| tracing::error!("{error}")) else {
             return Some(Self { tries: None, longest: 1, reach: 0 });
         };
         let reach = reach(&patterns);
-        let (words, others): (Vec<_>, Vec<_>) =
-            patterns.into_iter().partition(|pattern| word::is_ordinary(pattern));
+        let (words, others): (Vec<_>, Vec<_>) = patterns
+            .into_iter()
+            .partition(|pattern| pattern.len() < MIN_SECRET_BYTES || word::is_ordinary(pattern));
         let of_words = words.iter().map(|word| word.len() + word::CONTEXT_BYTES + 1);
         let longest = others.iter().map(|pattern| longest_match(pattern)).chain(of_words).max()?;
         let tries = Tries { words: (!words.is_empty()).then(|| Trie::of(&words)), others: Trie::of(&others) };
@@ -146,8 +147,11 @@ impl Mask {
     pub fn find(&self, bytes: &[u8]) -> Vec<Range<usize>> {
         let mut ranges = self.find_except_words(bytes);
         let Some(words) = self.tries.as_ref().and_then(|tries| tries.words.as_ref()) else { return ranges };
-        ranges
-            .extend(search(words, bytes, 0).ranges.into_iter().filter(|range| word::is_value(bytes, range)));
+        let is_value = |range: &Range<usize>| match range.len() {
+            ..MIN_WORD_BYTES => word::is_whole_value(bytes, range),
+            _ => word::is_value(bytes, range),
+        };
+        ranges.extend(search(words, bytes, 0).ranges.into_iter().filter(is_value));
         ranges.sort_by_key(|range| range.start);
         merged(ranges)
     }
@@ -305,14 +309,34 @@ mod tests {
     }
 
     #[test]
-    fn collects_leaves_and_skips_short_values() {
+    fn short_secrets_are_masked_as_values() {
+        for (value, text, expected) in [
+            ("ab1de", r#"var.a is "ab1de", not ab1def"#, r#"var.a is "*****", not ab1def"#),
+            ("ab1de", "db://app:ab1de@host", "db://app:*****@host"),
+            ("4711", "~ pin = 4711 -> 14711", "~ pin = **** -> 14711"),
+            (
+                "a",
+                "+ a = \"a\"\nx.a[\"a\"]: a plan\nx.y (local-exec): a\n",
+                "+ a = \"*\"\nx.a[\"a\"]: a plan\nx.y (local-exec): *\n",
+            ),
+            ("1", "Plan: 1 to add\n+ pin = 1\n", "Plan: 1 to add\n+ pin = *\n"),
+        ] {
+            assert_eq!(masked(&[value], text), expected);
+        }
+        let mut plan = br#"{"after": ["123", 123, 1234, "x123"]}"#.to_vec();
+        mask(&["123"]).apply_to_plan(&mut plan).unwrap();
+        assert_eq!(plan, br#"{"after": ["***", "*", 1234, "x123"]}"#);
+    }
+
+    #[test]
+    fn collects_leaves_and_skips_keywords() {
         let mut texts = Vec::new();
         leaves(
             &serde_json::json!({ "pin": 123_456, "on": true, "list": ["secret-1", null, "no"] }),
             &mut texts,
         );
-        assert_eq!(texts, ["secret-1", "no", "123456"]);
-        assert!(Mask::of(&["short".to_owned(), String::new()]).is_none());
+        assert_eq!(texts, ["secret-1", "123456"]);
+        assert!(Mask::of(&["true".to_owned(), String::new()]).is_none());
     }
 
     #[test]

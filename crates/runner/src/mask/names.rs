@@ -25,6 +25,13 @@ pub(crate) fn is_public_when_passed(name: &str, value: &str) -> bool {
     PUBLIC.iter().any(|pattern| text::matches_wildcard(pattern, name)) && !value.contains(['@', '?'])
 }
 
+/// Whether a passed or exported variable, which no one has called sensitive, is a setting such as `AWS_DEFAULT_OUTPUT=json`.
+pub(crate) fn is_short_setting(name: &str, value: &str) -> bool {
+    let name = name.to_ascii_uppercase();
+    value.len() < super::spelling::MIN_SECRET_BYTES
+        && !SECRET_WORDS.iter().chain(&["PIN"]).any(|word| name.contains(word))
+}
+
 /// Whether a sensitive or exported variable is public. A user expects these to be masked, so the value must also be an
 /// identifier, an ARN, or a URL without a path.
 pub fn is_public_variable(name: &str, value: &str) -> bool {

@@ -10,8 +10,14 @@ use serde_json::Value;
 
 use super::credentials::{leaves, public_lines};
 
-/// The minimum length of a masked value or line, excluding whitespace.
+/// The minimum length of a value or line that is masked wherever it occurs, excluding whitespace.
 pub(super) const MIN_SECRET_BYTES: usize = 6;
+
+/// The minimum length of a value that is masked as a word in other text.
+pub(super) const MIN_WORD_BYTES: usize = 4;
+
+/// Masking these would only give them away.
+const KEYWORDS: [&str; 5] = ["true", "false", "null", "{}", "[]"];
 
 /// The maximum number of lines that are joined into one part. The whole value covers longer runs of generic lines.
 const MAX_JOINED_LINES: usize = 16;
@@ -31,7 +37,10 @@ pub(super) fn spellings(text: &str) -> BTreeSet<String> {
         leaves(&value, &mut texts);
     }
     let mut all = BTreeSet::new();
-    // Skip short values even if their encodings would be long enough.
+    let is_short =
+        |text: &&String| (1..MIN_SECRET_BYTES).contains(&length(text)) && !KEYWORDS.contains(&text.trim());
+    // The encodings of a short value would match too much.
+    all.extend(texts.iter().filter(is_short).flat_map(|text| quoted(text.trim())));
     for text in texts.iter().filter(|text| length(text) >= MIN_SECRET_BYTES) {
         let public = public_lines(text);
         let secret = parts(text).into_iter().filter(|part| !part.lines().all(|line| public.contains(line)));

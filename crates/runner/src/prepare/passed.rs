@@ -8,7 +8,7 @@ use super::environment::Environment;
 use super::given::paths_in;
 use crate::clouds::{CLOUDS, competing_identities, matches_any};
 use crate::machine::Runner;
-use crate::mask::is_public_when_passed;
+use crate::mask::{is_public_when_passed, is_short_setting};
 use crate::owner::Owner;
 use crate::run_dir::RunDir;
 use crate::secret_files;
@@ -56,7 +56,7 @@ pub(super) fn provide(
         .collect();
     let secrets = passed
         .iter()
-        .filter(|(name, value)| !is_public_when_passed(name, value))
+        .filter(|(name, value)| !is_public_when_passed(name, value) && !is_short_setting(name, value))
         .map(|(_, value)| (*value).clone());
     let (files, texts) = secrets.partition(|value| is_file(value));
     secret_files::add(run_dir, texts, files)?;

@@ -19,6 +19,7 @@ use crate::owner::Owner;
 use crate::run_dir::RunDir;
 use crate::run_files::create_directory;
 use crate::stage_settings::StageSettings;
+use crate::state_encryption::{DIFFERS, MAY_DIFFER};
 use crate::steps::{CHECK_ENCRYPTION, SHOW};
 use crate::terraform::preamble;
 use crate::workdir::Workdir;
@@ -172,7 +173,8 @@ fn terraform_steps(
     }
     if stages.terraform().engine == Engine::Tofu {
         let check = Step::new(CHECK_ENCRYPTION, runner.program()).arguments([CHECK_ENCRYPTION]);
-        let check = Step { working_dir: Some(stages.root.clone()), optional: true, ..check };
+        let continue_on = [0, DIFFERS, MAY_DIFFER].map(i32::from).into();
+        let check = Step { working_dir: Some(stages.root.clone()), optional: true, continue_on, ..check };
         steps.push(confined(check));
     }
     steps.extend(check_replacements(runner, plan, run_dir));

@@ -49,6 +49,8 @@ pub struct Variable {
 pub enum VariableValue {
     /// A non-sensitive value, stored inline.
     Clear(String),
+    /// Like [`Clear`](Self::Clear), but never listed, because the config file has read it from a file or the environment.
+    Unlisted(String),
     /// A sensitive value, stored in a blob to keep it out of the database and its log. A prefix of [`SALT`] random
     /// bytes prevents guessing it from the digest.
     Sensitive(Digest),

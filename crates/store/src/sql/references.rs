@@ -210,7 +210,7 @@ impl References {
     fn object(&mut self, row: &Row) -> Result<(), Error> {
         self.of_kind(row, "value", |variable: Variable| match variable.value {
             VariableValue::Sensitive(blob) => [Some(blob)],
-            VariableValue::Clear(_) => [None],
+            VariableValue::Clear(_) | VariableValue::Unlisted(_) => [None],
         })?;
         self.of_kind(row, "secret", |to: Notification| [Some(to.url), to.token])?;
         self.of_kind(row, "secret", |task: RunTask| [Some(task.url), task.hmac_key])?;

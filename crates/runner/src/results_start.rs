@@ -1,0 +1,74 @@
+//! Finds where a growing log starts to show a stage's results: the diff of a plan, or the outputs of an apply.
+//!
+//! They can hold copies of credentials that are known only once the stage has ended. The engine prints them last.
+
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt as _;
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// What precedes the first value.
+const HEADINGS: [&str; 5] = [
+    "Objects have changed outside of ",
+    " will perform the following actions:",
+    " planned the following actions, but then encountered a problem:",
+    "Changes to Outputs:",
+    "\nOutputs:\n",
+];
+const OVERLAP: u64 = 128;
+const CHUNK_BYTES: u64 = 1 << 20;
+
+#[derive(Debug, Clone, Copy)]
+enum Search {
+    NotBefore(u64),
+    Found(u64),
+}
+
+/// The search in one log. Clones share it, so that each byte is read once.
+#[derive(Debug, Clone)]
+pub struct ResultsStart(Arc<Mutex<Search>>);
+
+impl Default for ResultsStart {
+    fn default() -> Self {
+        Self(Arc::new(Mutex::new(Search::NotBefore(0))))
+    }
+}
+
+impl ResultsStart {
+    /// How many of the log's first `length` bytes precede the results.
+    pub(crate) fn within(&self, log: &File, length: u64) -> io::Result<u64> {
+        let mut search = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        loop {
+            let searched = match *search {
+                Search::Found(start) => return Ok(start.min(length)),
+                Search::NotBefore(searched) if searched >= length => return Ok(length),
+                Search::NotBefore(searched) => searched,
+            };
+            let from = searched.saturating_sub(OVERLAP);
+            let to = length.min(searched + CHUNK_BYTES);
+            let mut bytes = vec![0; usize::try_from(to - from).map_err(io::Error::other)?];
+            log.read_exact_at(&mut bytes, from)?;
+            let end_of =
+                |heading: &str| Some(memchr::memmem::find(&bytes, heading.as_bytes())? + heading.len());
+            let found = HEADINGS.into_iter().filter_map(end_of).min();
+            *search = found.map_or(Search::NotBefore(to), |end| Search::Found(from + end as u64));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn holds_what_follows_a_heading_however_the_log_grows() {
+        let shown = "a.b (local-exec): Outputs:\nApply complete!\n\nOutputs:\n";
+        let text = format!("{shown}\ncopy = \"secret\"\n");
+        let log = tempfile::tempfile().unwrap();
+        log.write_all_at(text.as_bytes(), 0).unwrap();
+        let start = ResultsStart::default();
+        for length in 0..=text.len() as u64 {
+            assert_eq!(start.within(&log, length).unwrap(), length.min(shown.len() as u64));
+        }
+    }
+}
