@@ -42,6 +42,8 @@ pub(crate) struct Reads {
     pub(crate) unknown: Option<String>,
     /// The files that read a path whose start is unknown, and would ignore a failure.
     pub(crate) open_ended: BTreeSet<String>,
+    /// Whether the start of any path is unknown without the values of its variables.
+    pub(crate) needs_values: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,7 +69,7 @@ impl Read {
 }
 
 /// Whether `path` is a variable or backend file.
-pub(crate) fn is_settings_file(path: &str) -> bool {
+pub fn is_settings_file(path: &str) -> bool {
     [".tfvars", ".tfbackend"].iter().any(|extension| path.trim_end_matches(".json").ends_with(extension))
 }
 
@@ -229,7 +231,10 @@ impl Tree {
         });
         for PathUse { file, kind, text } in uses {
             let by = names[file].to_owned();
-            if kind == PathKind::UncheckedRead && text.starts_with("**") && !text.contains(MODULE_DIRECTORY) {
+            let is_open = text.starts_with("**") && !text.contains(MODULE_DIRECTORY);
+            // Unknown text can also lead out of the directory.
+            reads.needs_values |= kind != PathKind::Argument && text.contains("**");
+            if kind == PathKind::UncheckedRead && is_open {
                 reads.open_ended.insert(by);
             } else if let Some(path) = RelativePath::parse(&text) {
                 let read = Read { path, may_be_directory: kind == PathKind::Argument, by };

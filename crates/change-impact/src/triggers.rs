@@ -9,7 +9,8 @@ use module_reader::{ModuleSource, is_configuration_file};
 use terragrunt::{Overrides, ReadKind, Source, Subject, Unit};
 use vcs_types::{PathPatterns, is_exclusion};
 
-use crate::listing::is_unit_file;
+use crate::computed_reads;
+use crate::listing::{is_code, is_unit_file};
 use crate::relative_path::{RelativePath, Wildcard};
 use crate::tree::{Read, Tree, contents_prefix, is_settings_file, parent};
 
@@ -25,6 +26,8 @@ pub struct Root {
     pub files: Vec<String>,
     /// Further paths, and exclusions.
     pub patterns: PathPatterns,
+    /// The values that its settings give variables, with null for an unknown one. `None` if any variable may have any value.
+    pub variables: Option<module_reader::Values>,
 }
 
 /// The files that differ between two commits.
@@ -37,6 +40,8 @@ pub struct Changes {
     in_units: HashSet<String>,
     /// Each stands for files with unknown names.
     submodules: HashSet<String>,
+    /// The `.gitattributes` files, which can convert every file in their directory.
+    attributes: Vec<String>,
 }
 
 impl Changes {
@@ -53,7 +58,9 @@ impl Changes {
         let in_units =
             paths.iter().filter(|path| is_unit_file(path) || tree.has_unit(parent(path))).cloned().collect();
         let submodules = paths.iter().filter(|path| tree.is_submodule(path)).cloned().collect();
-        Self { dedicated: named.filter(is_dedicated).collect(), in_units, submodules, paths }
+        let attributes =
+            paths.iter().filter(|path| path.rsplit('/').next() == Some(".gitattributes")).cloned().collect();
+        Self { dedicated: named.filter(is_dedicated).collect(), in_units, submodules, attributes, paths }
     }
 
     /// How many files changed.
@@ -79,7 +86,9 @@ impl Changes {
                     || (self.submodules.contains(*changed) && wildcard.may_match_below(&changed[start..]))
             }
         });
-        ancestors.filter(|ancestor| self.paths.contains(*ancestor)).chain(covered)
+        let converts = move |file: &&str| path.starts_with(&contents_prefix(parent(file)));
+        let attributes = self.attributes.iter().map(String::as_str).filter(converts);
+        ancestors.filter(|ancestor| self.paths.contains(*ancestor)).chain(covered).chain(attributes)
     }
 }
 
@@ -92,6 +101,10 @@ pub struct Triggers<'r> {
     unknown: Option<String>,
     /// Why any change outside other Terragrunt units triggers a run, with this unit's file.
     command: Option<(String, String)>,
+    /// Why any change of a file that is not code triggers a run.
+    unknown_read: Option<String>,
+    /// Whether a path depends on the values of variables.
+    needs_values: bool,
     patterns: &'r PathPatterns,
 }
 
@@ -146,6 +159,8 @@ impl<'r> Triggers<'r> {
             seen: HashSet::new(),
             unknown: None,
             command: None,
+            unknown_read: None,
+            needs_values: false,
             patterns: &root.patterns,
         };
         this.add(tree, ("", &root.directory), Scope::Module, "the working directory", None);
@@ -182,6 +197,36 @@ impl<'r> Triggers<'r> {
             next += 1;
         }
         this
+    }
+
+    /// Whether the triggers are complete only [with the values of variables](Self::with_values).
+    pub const fn needs_values(&self) -> bool {
+        self.needs_values
+    }
+
+    /// Adds the paths that variables lead to. The tree must list every file, and have the texts of variable files.
+    #[must_use]
+    pub fn with_values(mut self, root: &Root, tree: &Tree) -> Self {
+        let source = tree.unit(&root.directory, Overrides::Possible).and_then(|unit| match unit.source {
+            Source::Local { module, .. } => Some(module),
+            _ => None,
+        });
+        let directory = source.as_ref().unwrap_or(&root.directory);
+        let arguments =
+            computed_reads::arguments(tree, &root.directory, &root.files, root.variables.as_ref());
+        let found = computed_reads::of(tree, directory, arguments);
+        for (RelativePath { literal, wildcard, .. }, by) in found.paths {
+            let scope = wildcard.map_or(Scope::File, Scope::Matches);
+            self.add(
+                tree,
+                (directory, &literal),
+                scope,
+                &format!("a path that {by} reads"),
+                Some(WORKING_DIRECTORY),
+            );
+        }
+        self.unknown_read = found.unknown.map(|file| format!("{file} reads a path that only a plan knows"));
+        self
     }
 
     /// Returns the unit's local source.
@@ -245,6 +290,7 @@ impl<'r> Triggers<'r> {
 
     fn add_reads(&mut self, tree: &Tree, module: &str, (base, runs_in): (&str, &str), from: usize) {
         let Some(reads) = tree.reads(module) else { return };
+        self.needs_values |= reads.needs_values;
         if let Some(file) = &reads.unknown {
             self.unknown.get_or_insert_with(|| format!("{file} has a path that is too complex to follow"));
         }
@@ -301,7 +347,13 @@ impl<'r> Triggers<'r> {
             let changed = changes.paths.iter().map(String::as_str).filter(is_shared).find(counts)?;
             Some(format!("{changed} changed; every change outside other units counts, because {why}"))
         };
-        by_path().or_else(by_pattern).or_else(by_doubt).or_else(by_command)
+        let by_read = || {
+            let why = self.unknown_read.as_ref()?;
+            let is_data = |path: &&str| !is_code(path) && !changes.dedicated.contains(*path);
+            let changed = changes.paths.iter().map(String::as_str).filter(is_data).find(counts)?;
+            Some(format!("{changed} changed; every file but code counts, because {why}"))
+        };
+        by_path().or_else(by_pattern).or_else(by_doubt).or_else(by_command).or_else(by_read)
     }
 
     /// The first of these paths that a trigger covers, with the chain from that trigger to the workspace.
@@ -351,7 +403,8 @@ impl<'r> Triggers<'r> {
         });
         let command =
             self.command.iter().map(|(why, _)| ("**".to_owned(), format!("except other units: {why}")));
-        unknown.chain(command).chain(paths).chain(patterns)
+        let read = self.unknown_read.iter().map(|why| ("**".to_owned(), format!("except code: {why}")));
+        unknown.chain(command).chain(read).chain(paths).chain(patterns)
     }
 }
 

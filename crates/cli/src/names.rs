@@ -71,6 +71,27 @@ pub(crate) async fn applied_run_id(meant: &str, context: &Context) -> Result<Str
     }
 }
 
+/// The error for a command that would apply `latest` without a prompt. `command` is the same with the ID.
+pub(crate) fn latest_is_unsure(id: &str, command: &str) -> Failure {
+    Failure::refused(
+        format!(
+            "latest now refers to {id}, which may be newer than what you reviewed; nothing was confirmed"
+        ),
+        format!("without a prompt, pass the ID: {command}"),
+    )
+}
+
+/// The error for a name that has come to mean an undo. `command` undoes that by its ID.
+pub(crate) fn names_an_undo(meant: &str, id: &str, command: &str) -> Failure {
+    Failure::refused(
+        format!(
+            "{} refers to {id}, which is itself an undo, so this would bring back what it took back",
+            terminal::line(meant)
+        ),
+        format!("if you want that, pass the ID: {command}"),
+    )
+}
+
 async fn only_run(selector: &str, context: &Context) -> Result<String, Failure> {
     match &context.client.change(selector, false).await?.runs[..] {
         [run] => Ok(run.id.clone()),

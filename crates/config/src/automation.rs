@@ -7,7 +7,7 @@ use crate::schedule::Schedule;
 use crate::sensitive::Sensitive;
 
 /// A workspace's `vcs` block.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct VcsConfig {
     /// Whether pushes start runs.
     pub push: bool,

@@ -22,6 +22,8 @@ pub(crate) struct Fields<'a> {
     header: Span,
     pub(crate) attributes: Vec<(&'a str, Node)>,
     pub(crate) blocks: Vec<&'a Block<'a>>,
+    /// The inherited blocks that one of `blocks` adds to instead of replacing, lowest precedence first.
+    pub(crate) extended: Vec<&'a Block<'a>>,
     /// The types of blocks that are set to `null`, so that none is inherited.
     pub(crate) removed: Vec<&'static str>,
     /// Names already reported as misspelled or in the wrong form, which must not also be reported as missing.
@@ -51,7 +53,16 @@ impl<'a> Fields<'a> {
     ) -> Self {
         let header = header.clone();
         let (attributes, blocks, attempted) = (Vec::new(), Vec::new(), Vec::new());
-        let mut fields = Self { schema, subject, header, attributes, blocks, removed: Vec::new(), attempted };
+        let mut fields = Self {
+            schema,
+            subject,
+            header,
+            attributes,
+            blocks,
+            extended: Vec::new(),
+            removed: Vec::new(),
+            attempted,
+        };
         if context.scope.instance.is_some() {
             // Attributes that are not evaluated take time too.
             context.charge(body.attributes.len(), &fields.header);

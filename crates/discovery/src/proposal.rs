@@ -157,6 +157,13 @@ impl Proposal {
         self.notes.check(source, text);
     }
 
+    /// Warns that the usual data directory is taken, so that the workspaces start without its states.
+    pub fn warn_of_other_data(&mut self, directory: &Path) {
+        let text = "it has the data of another config file, so this one gets a new data directory; if that data is this project's, \
+                    set `data_dir` to it before the first run";
+        self.notes.check(directory, text);
+    }
+
     /// Warns that runs lack the cloud credentials of the user's shell until the `server` block has `setting`.
     pub fn warn_of_withheld_credentials(&mut self, setting: &str) {
         let text =

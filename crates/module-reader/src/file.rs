@@ -28,7 +28,7 @@ pub struct ModuleFile {
     pub has_hidden_reads: bool,
     /// Whether it has a data source that reads a state.
     pub reads_states: bool,
-    /// The text of the blocks that evaluation needs: local values, state reads, and whatever may contain a path.
+    /// The text of the blocks that evaluation needs: local values, module calls, state reads, and whatever may contain a path.
     pub(crate) retained: String,
     pub(crate) names_paths: bool,
 }
@@ -58,7 +58,7 @@ impl ModuleFile {
             // The source of a local module is a path too, but needs no evaluation.
             let skipped = (block.kind.as_str() == "module").then_some("source");
             let (names_paths, reads_states) = (names_paths(&block.body, skipped, text), reads_state(block));
-            if names_paths || reads_states || block.kind.as_str() == "locals" {
+            if names_paths || reads_states || ["locals", "module"].contains(&block.kind.as_str()) {
                 file.retained.extend([&text[block.kind.span.start..end], "\n"]);
             }
             file.names_paths |= names_paths;

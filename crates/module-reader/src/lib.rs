@@ -7,6 +7,7 @@
 mod backend;
 mod file;
 mod hints;
+mod instance;
 mod module;
 mod paths;
 mod source;
@@ -15,6 +16,7 @@ mod variables;
 
 pub use backend::{Backend, UnknownBackend, backend};
 pub use file::ModuleFile;
+pub use instance::{Arguments, Instance, instance};
 pub use paths::{MODULE_DIRECTORY, PathKind, PathUse, paths, template_ignores_read_errors};
 pub use source::{ModuleCall, ModuleSource, Source, Values, calls, is_configuration_file, literal};
 pub use states::{Inputs, StateRead, state_reads};

@@ -40,14 +40,25 @@ pub struct PathUse {
 }
 
 #[derive(Default)]
-struct Collector<'a> {
+pub(crate) struct Collector<'a> {
     budget: Budget,
-    defaults: HashMap<&'a str, Vec<&'a serde_json::Value>>,
+    variables: HashMap<&'a str, Value>,
+    /// `path.module`, in one instance of the module.
+    directory: Option<&'a str>,
     /// The offset of each use, with its kind and text.
     uses: BTreeSet<(usize, PathKind, String)>,
 }
 
-impl Collector<'_> {
+impl<'a> Collector<'a> {
+    pub(crate) fn of_instance(directory: &'a str, variables: HashMap<&'a str, Value>) -> Self {
+        Self { variables, directory: Some(directory), ..Self::default() }
+    }
+
+    /// The uses, unless some were not followed.
+    pub(crate) fn finish(self) -> Option<BTreeSet<(usize, PathKind, String)>> {
+        (!self.budget.is_exhausted()).then_some(self.uses)
+    }
+
     fn record(&mut self, offset: usize, kind: PathKind, text: &str) {
         if text.len() > MAX_PATH_BYTES {
             self.budget.exhaust();
@@ -65,12 +76,13 @@ impl Host for Collector<'_> {
 
     fn reference(&mut self, root: &str, name: &str) -> Option<Value> {
         let value = match (root, name) {
-            ("path", "module") => Value::text(MODULE),
+            ("path", "module") => Value::text(self.directory.unwrap_or(MODULE)),
             ("path", "root" | "cwd") => Value::text(WORKING_DIRECTORY),
-            // A run may set any variable, but its default is the one value that is known.
-            ("var", _) => {
-                let defaults = self.defaults.get(name)?.iter().map(|default| Value::from_json(default));
-                Value::one_of(defaults.chain([Value::Unknown]))
+            ("var", _) => self.variables.get(name)?.clone(),
+            // What these write is not in the repository. Each has instances, whose attributes are such a path.
+            ("data", "archive_file") if self.directory.is_some() => generated(3),
+            ("archive_file" | "local_file" | "local_sensitive_file", _) if self.directory.is_some() => {
+                generated(2)
             }
             _ => return None,
         };
@@ -93,12 +105,19 @@ impl Host for Collector<'_> {
                 );
                 Value::open(Value::text(&names), Value::text(&names))
             }
+            ("pathexpand", [path]) => path.clone(),
             ("abspath", [path]) if path.pattern().starts_with(['/', '\u{1}']) => path.clone(),
             ("abspath", [path]) => Value::concat([WORKING_DIRECTORY, "/", &path.pattern()]),
             ("dirname", [Value::Text(path)]) if path.contains(ANY) => Value::concat([path, "/.."]),
             _ => return None,
         })
     }
+}
+
+/// A value whose members, down to `depth`, are a path outside the repository.
+fn generated(depth: usize) -> Value {
+    let path = || Value::text("/generated");
+    (0..depth).fold(path(), |inner, _| Value::one_of([path(), Value::open(Value::Unknown, inner)]))
 }
 
 /// Finds the paths in the files of one module.
@@ -111,7 +130,10 @@ pub fn paths(files: &[&ModuleFile]) -> Result<Vec<PathUse>, (Vec<PathUse>, usize
     }
     let (joined, mut collector) = (Joined::new(files), Collector::default());
     for variable in files.iter().flat_map(|file| &file.variables) {
-        collector.defaults.entry(&variable.name).or_default().extend(&variable.default);
+        // A run may set any variable, but its default is the one value that is known.
+        let others = collector.variables.remove(variable.name.as_str()).unwrap_or(Value::Unknown);
+        let default = variable.default.as_ref().map(Value::from_json);
+        collector.variables.insert(&variable.name, Value::one_of(default.into_iter().chain([others])));
     }
     let bodies = joined.bodies();
     let mut evaluator = Evaluator::new(collector);
@@ -130,7 +152,12 @@ pub fn paths(files: &[&ModuleFile]) -> Result<Vec<PathUse>, (Vec<PathUse>, usize
 }
 
 /// Evaluates each instance of a block that is, or is nested in, a top-level block of type `top`.
-fn visit<'a>(evaluator: &mut Evaluator<'a, Collector<'_>>, block: &'a Block<'a>, top: &str, text: &str) {
+pub(crate) fn visit<'a>(
+    evaluator: &mut Evaluator<'a, Collector<'_>>,
+    block: &'a Block<'a>,
+    top: &str,
+    text: &str,
+) {
     let iterator = block.body.attribute("iterator").map(|name| &name.value.kind);
     let name = match (block.kind.as_str(), iterator, block.labels.first()) {
         ("dynamic", Some(hcl_reader::Kind::Variable(name)), _) => name,

@@ -85,6 +85,7 @@ impl PullRequest {
         // The record of a merge is marked as skipped too.
         match self.merge == Merge::Skipped && (self.closed.is_none() || self.plans.is_empty()) {
             true => "No workspace follows the target branch",
+            false if self.is_contained => "The target branch already has these changes",
             false => "No workspace is affected",
         }
     }

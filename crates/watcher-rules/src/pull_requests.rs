@@ -52,6 +52,8 @@ pub struct Observed<'a> {
 pub struct Analysis {
     /// The merge result.
     pub merge: Merge,
+    /// Whether the merge changes no file.
+    pub is_contained: bool,
     /// The workspaces that the merge changes, each with a reason.
     pub affected: BTreeMap<WorkspaceId, String>,
     /// The workspaces whose code differs between this merge and the one that was planned.
@@ -85,6 +87,7 @@ impl PullRequest {
         let mut plans = std::mem::take(&mut self.plans);
         if let Some(analysis) = analysis {
             (self.merge, self.roots) = (analysis.merge.clone(), analysis.roots.clone());
+            self.is_contained = analysis.is_contained;
             let start = |name: &String| Start { workspace: name.clone(), is_triggered: false };
             self.starts = analysis.unplanned.iter().map(|(id, name)| (*id, start(name))).collect();
             let mut kept = self.keep_plans(observed, analysis);
@@ -371,6 +374,8 @@ impl PullRequest {
         if closed.merged_as.is_some() {
             self.starts.extend(planned_starts);
         }
+        // The last analysis was of the branch after the merge, and says nothing about what that has changed.
+        let is_misjudged = closed.merged_as.is_some() && self.is_contained;
         for entry in self.plans.values_mut() {
             self.outdated.extend(entry.progress.active_run());
             // Nothing updates it from now on.
@@ -380,12 +385,18 @@ impl PullRequest {
                 _ if closed.merged_as.is_some() && !entry.earlier.is_empty() => {
                     entry.progress = Progress::Started(entry.earlier.remove(0));
                 }
-                Progress::Held(_) if entry.is_affected() => entry.progress = Progress::Held(Hold::Closed),
+                Progress::Held(_) if entry.is_affected() || is_misjudged && entry.commit.is_some() => {
+                    entry.progress = Progress::Held(Hold::Closed)
+                }
                 _ => {}
             }
         }
-        let merge =
-            if closed.merged_as.is_some() && !self.plans.is_empty() { Merge::Skipped } else { self.merge };
+        let has_result = self.plans.values().any(Entry::is_affected);
+        let merge = match closed.merged_as {
+            Some(_) if is_misjudged && !has_result => Merge::Unknown,
+            Some(_) if !self.plans.is_empty() => Merge::Skipped,
+            _ => self.merge,
+        };
         Self { closed: Some(closed), merge, previous: None, ..self }
     }
 }

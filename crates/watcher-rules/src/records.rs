@@ -154,6 +154,9 @@ pub struct PullRequest {
     /// The branches in GitHub's merge queue, with their commits.
     #[serde(default)]
     pub merge_queue: BTreeMap<String, String>,
+    /// Whether the last analysis found its changes in the target branch, as it does just after a merge.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_contained: bool,
     /// Set once the pull request is closed or merged.
     pub closed: Option<Closed>,
     /// The workspaces that this head affects, or has affected.

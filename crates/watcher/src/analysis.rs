@@ -49,6 +49,8 @@ impl PullRequests<'_> {
             ),
         };
         let (mut analysis, mut trees) = (Analysis { merge, ..Analysis::default() }, Trees::default());
+        analysis.is_contained =
+            self.repository.live.mirror.changed_paths(base, &to).await.is_ok_and(|paths| paths.is_empty());
         if analysis.merge == Merge::Conflict {
             analysis.roots.workspaces.clone_from(&record.roots.workspaces);
         } else {

@@ -1,6 +1,5 @@
 //! Why a workspace did or did not run.
 
-use change_impact::Triggers;
 use jiff::Timestamp;
 use lifecycle::id::RunId;
 use store::{PullRequestLink, Workspace};
@@ -64,8 +63,9 @@ impl Watcher {
         let mut trigger_paths = Vec::new();
         if let (Some(root), Some(commit)) = (&watch.root, &commit)
             && let Ok(tree) = live.mirror.tree(commit, None).await
+            && let Ok(triggers) = repository.triggers(root, commit, &tree).await
         {
-            trigger_paths.extend(Triggers::of(root, &tree).describe());
+            trigger_paths.extend(triggers.describe());
         }
         let records =
             match PullRequests::of(&self.context, repository).filter(|_| watch.pull_requests.is_some()) {

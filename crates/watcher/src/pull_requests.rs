@@ -195,6 +195,7 @@ impl<'a> PullRequests<'a> {
             roots: Default::default(),
             outdated: Vec::new(),
             previous: None,
+            is_contained: false,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use change_impact::{Changes, Triggers};
+use change_impact::Changes;
 use terragrunt::Overrides;
 use watcher_rules::Impact;
 
@@ -71,7 +71,7 @@ impl<'r> Diffs<'r> {
             return Ok(Impact::Affected(format!("the commit cannot be compared with {from:.10}")));
         };
         let tree = self.trees.of(self.repository, to).await?;
-        Ok(match Triggers::of(root, &tree).affected_by(changes) {
+        Ok(match self.repository.triggers(root, to, &tree).await?.affected_by(changes) {
             Some(reason) => Impact::Affected(text::escaped(&reason)),
             None => Impact::Unaffected(format!(
                 "{} changed since {from:.10}, none in its trigger paths",

@@ -163,6 +163,9 @@ pub struct RunExtension {
     /// Whether this is a pull request's current plan, with a failure that can be waived. Lists of runs omit it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_waivable: bool,
+    /// Whether the run undoes another one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_undo: bool,
     /// The ID of the change that the run belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<String>,

@@ -94,6 +94,7 @@ fn attributes() -> RunAttributes {
         trigger_reason: "manual".into(),
         variables: vec![],
         signalbox: RunExtension {
+            is_undo: false,
             commit: None,
             source: "tfe-api".into(),
             state: RunState::Known(State::Pending),

@@ -23,6 +23,7 @@ fn tree(entries: &[(&str, &str)]) -> Tree {
 fn root(directory: &str, files: &[&str], patterns: &[&str]) -> Root {
     let owned = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect::<Vec<_>>();
     Root {
+        variables: Some(Default::default()),
         directory: directory.to_owned(),
         files: owned(files),
         patterns: PathPatterns::new(owned(patterns)).unwrap(),

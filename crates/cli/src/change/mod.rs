@@ -13,10 +13,9 @@ use lifecycle::id::ChangeId;
 use crate::args::change::{ChangeArg, ChangeCommand};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
+use crate::names::LATEST;
 use crate::review::View;
 use crate::{names, terminal};
-
-const LATEST: &str = "latest";
 
 pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exit, Failure> {
     match command {
@@ -34,6 +33,12 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
             let change = show::fetch(&id, &View::default(), context).await?;
             if decision.change.change == LATEST && change.runs.iter().all(|run| run.token.is_empty()) {
                 return Err(nothing_waits(&id, context).await?);
+            }
+            if decision.change.change == LATEST
+                && shown.is_none()
+                && (decision.yes || !context.output.can_prompt)
+            {
+                return Err(names::latest_is_unsure(&id, &format!("signalbox change confirm {id}")));
             }
             let selected =
                 decide::plans_to_confirm(&change, &decision.only, &include, shown, context.output)?;
@@ -100,8 +105,21 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
                 .await
         }
         ChangeCommand::Undo { part, follow } => {
-            Box::pin(recover::undo(&resolve(&part.change, context).await?, &part.only, follow, context)).await
+            let meant = &part.change.change;
+            let id = resolve(&part.change, context).await?;
+            if !meant.starts_with("chg-") && is_undo(&id, context).await? {
+                return Err(names::names_an_undo(meant, &id, &format!("signalbox change undo {id}")));
+            }
+            Box::pin(recover::undo(&id, &part.only, follow, context)).await
         }
+    }
+}
+
+/// An undo is a change of its own, so its first run tells.
+async fn is_undo(change: &str, context: &Context) -> Result<bool, Failure> {
+    match context.client.change(change, false).await?.runs.first() {
+        Some(run) => Ok(context.client.run(&run.id).await?.signalbox.is_undo),
+        None => Ok(false),
     }
 }
 

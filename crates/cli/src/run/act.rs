@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use client::{ClientError, RunAction, Stage};
 use jiff::Timestamp;
-use lifecycle::access::DAEMON;
 use lifecycle::catalog::ReasonKind;
 
 use super::super::args::ActionArgs;
@@ -84,7 +83,7 @@ pub(super) async fn confirm(
 }
 
 /// Refuses to confirm a plan unseen: the name `meant` may now resolve to a different run than the one that the user reviewed.
-/// `yes` accepts that, unless the plan is outdated, or `latest` is another user's run. `command` is the same action with the ID.
+/// `yes` accepts that, unless the plan is outdated, or the name is `latest`. `command` is the same action with the ID.
 pub(super) async fn require_reviewed(
     meant: &str,
     id: &str,
@@ -95,18 +94,17 @@ pub(super) async fn require_reviewed(
     if meant.starts_with("run-") || !yes && context.output.can_prompt {
         return Ok(());
     }
+    if meant == crate::names::LATEST {
+        return Err(crate::names::latest_is_unsure(id, command));
+    }
     if yes {
         let run = context.client.run(id).await?;
         let has_plan = run.state().is_some_and(lifecycle::State::has_waiting_plan) && !run.is_destroy;
         let changed = ReasonKind::VariablesChanged.description().code;
-        let creator = run.created_by.as_deref().filter(|by| meant == "latest" && *by != DAEMON);
-        let doubt = match (&run.signalbox.newer_commit, creator) {
-            (Some(newer), _) if has_plan => format!("whose commit has been replaced by {newer:.10}"),
+        let doubt = match &run.signalbox.newer_commit {
+            Some(newer) if has_plan => format!("whose commit has been replaced by {newer:.10}"),
             _ if run.signalbox.wait_reasons.iter().any(|reason| reason.code == changed) => {
                 "whose variables or settings have changed since it was planned".to_owned()
-            }
-            (_, Some(creator)) if creator != context.client.account().await?.username => {
-                format!("which {} started", terminal::line(creator))
             }
             _ => return Ok(()),
         };

@@ -71,7 +71,11 @@ pub(super) async fn replan(mut args: ActionArgs, follows: bool, context: &Contex
 }
 
 pub(super) async fn undo(mut run: RunArg, follows: bool, context: &Context) -> Result<Exit, Failure> {
-    run.run = names::applied_run_id(&run.run, context).await?;
+    let meant = std::mem::take(&mut run.run);
+    run.run = names::applied_run_id(&meant, context).await?;
+    if !meant.starts_with("run-") && context.client.run(&run.run).await?.signalbox.is_undo {
+        return Err(names::names_an_undo(&meant, &run.run, &format!("signalbox run undo {}", run.run)));
+    }
     let step = context.client.undo(&run.run, None).await?.steps.pop().unwrap_or_default();
     let Some(queued) = &step.queued else {
         let why = step.error.or(step.left_out).unwrap_or_default();

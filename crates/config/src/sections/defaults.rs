@@ -25,6 +25,9 @@ const MERGED: [&[&str]; 5] =
 /// Blocks that replace only the inherited block of the same name.
 const NAMED: [&str; 4] = ["schedule", "notification", "run_task", "hook"];
 
+/// The block that is merged by attribute.
+const EXTENDED: &str = "vcs";
+
 /// Attributes that exclude each other, so setting one overrides both.
 const ALTERNATIVES: [&str; 2] = ["terraform", "terraform_version"];
 
@@ -134,7 +137,7 @@ fn inherit<'a>(mut own: Fields<'a>, mut defaults: Fields<'a>) -> Fields<'a> {
     if ALTERNATIVES.iter().any(|name| own.node(name).is_some()) {
         defaults.attributes.retain(|(name, _)| !ALTERNATIVES.contains(name));
     }
-    for (name, default) in defaults.attributes {
+    for (name, default) in std::mem::take(&mut defaults.attributes) {
         let Some((_, node)) = own.attributes.iter_mut().find(|(own, _)| *own == name) else {
             own.attributes.push((name, default));
             continue;
@@ -146,6 +149,11 @@ fn inherit<'a>(mut own: Fields<'a>, mut defaults: Fields<'a>) -> Fields<'a> {
         }
     }
     defaults.blocks.retain(|block| !own.removed.contains(&block.kind.as_str()));
+    if own.blocks(EXTENDED).next().is_some() && !own.removed.contains(&EXTENDED) {
+        own.extended = defaults.extended.iter().copied().chain(defaults.blocks(EXTENDED)).collect();
+    } else if !own.removed.contains(&EXTENDED) {
+        own.extended = defaults.extended;
+    }
     own.blocks = override_blocks(&own.blocks, &defaults.blocks);
     own.attempted.extend(defaults.attempted);
     own

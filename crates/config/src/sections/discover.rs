@@ -118,6 +118,13 @@ pub(super) fn is_commit(reference: &str) -> bool {
     matches!(reference.len(), 40 | 64) && reference.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
+impl crate::GitSource {
+    /// Whether its `ref` is a commit, which no push can replace.
+    pub fn is_commit(&self) -> bool {
+        is_commit(&self.reference)
+    }
+}
+
 /// Whether a pattern can match a name that starts with `prefix`.
 pub(super) fn may_match(pattern: &str, prefix: &str) -> bool {
     (1..=pattern.len())

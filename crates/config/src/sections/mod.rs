@@ -35,6 +35,7 @@ mod tokens;
 mod user;
 mod variable_set;
 mod vcs;
+mod vcs_layers;
 mod workspace;
 
 pub(crate) use agent_pool::agent_pool;

@@ -8,13 +8,13 @@ use super::connection::{Connections, forge_link, only_match};
 use super::discover::is_commit;
 use super::labels::single_block;
 use super::settings::environment;
+use super::vcs_layers::Layers;
 use crate::automation::{PullRequestConfig, VcsConfig};
 use crate::context::{Context, Issue, Span};
 use crate::decode::OneOrMore;
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::model::Source;
-use crate::schema::{PULL_REQUESTS, VCS};
 use crate::text::{FromText, Line, ValueError};
 
 /// Reads the block, and links the source to its forge.
@@ -24,22 +24,25 @@ pub(super) fn vcs(
     connections: &Connections,
     context: &mut Context<'_>,
 ) -> Option<VcsConfig> {
-    let Some((block, span)) = single_block(workspace, "vcs", context) else {
+    let Some(((_, span), block)) =
+        single_block(workspace, "vcs", context).zip(workspace.blocks("vcs").next())
+    else {
         if let Some(Some(Source::Git(git))) = source {
             git.forge = only_match(&git.url, connections);
         }
         return None;
     };
     let errors = context.errors();
-    let fields = Fields::read(&block.body, "`vcs`".into(), &span, &VCS, context);
+    let Layers { vcs: fields, pull_requests: of_pull_requests } = Layers::of(workspace, block, context);
     let tags = texts(&fields, "tags", context);
+    let push = fields.optional("push", context).unwrap_or(!tags.is_empty());
     let config = VcsConfig {
-        push: fields.optional("push", context).unwrap_or(!tags.is_empty()),
+        push,
         tags: (!tags.is_empty()).then_some(TagFilter::Wildcards(tags)),
         paths: paths(&fields, context),
         auto_apply_reviewed: fields.optional("auto_apply_reviewed", context).unwrap_or(false),
-        supersede: fields.optional("supersede", context).unwrap_or(false),
-        pull_requests: pull_requests(&fields, context),
+        supersede: fields.optional("supersede", context).unwrap_or(push),
+        pull_requests: of_pull_requests.as_ref().and_then(|fields| pull_requests(fields, context)),
     };
     let Some(Source::Git(git)) = source? else {
         return refuse(
@@ -57,7 +60,7 @@ pub(super) fn vcs(
         }
         VcsConfig { pull_requests: Some(_), .. } if git.forge.is_none() => (
             "`pull_requests` needs a connection to the source's forge",
-            "add a top-level block such as `vcs \"github\" { token = env(\"GITHUB_TOKEN\") }`",
+            "add a top-level block such as `vcs \"github\" { token = env(\"GITHUB_TOKEN\") }`, or remove an inherited block with `pull_requests = null`",
         ),
         VcsConfig { push: false, tags: Some(_), .. } => {
             ("`tags` has no effect with `push = false`", "remove one of them")
@@ -70,23 +73,15 @@ pub(super) fn vcs(
         {
             (
                 "`auto_apply_reviewed` needs runs on push and pull request plans",
-                "add `push = true` and `pull_requests {}`",
+                "add `push = true` and `pull_requests {}`, or set `auto_apply_reviewed = false`",
             )
         }
         VcsConfig { push: false, pull_requests: None, .. }
-            if fields.node("push").is_none() && fields.blocks("pull_requests").next().is_none() =>
+            if fields.node("push").is_none() && of_pull_requests.is_none() =>
         {
             ("this `vcs` block starts no runs", "add `push = true` or `pull_requests {}`")
         }
-        VcsConfig { push, .. } => {
-            if *push && fields.node("supersede").is_none() {
-                let message =
-                    "without `supersede`, the plan of a replaced commit keeps waiting for confirmation";
-                let help = "add `supersede = true` so that a newer push replaces it, or `supersede = false` to keep it";
-                context.report(Issue::warning(Code::Suspicious, &span, message).help(help));
-            }
-            return Some(config);
-        }
+        _ => return Some(config),
     };
     refuse(&span, message, help, context)
 }
@@ -112,9 +107,7 @@ fn paths(fields: &Fields<'_>, context: &mut Context<'_>) -> PathPatterns {
     patterns.unwrap_or_default()
 }
 
-fn pull_requests(vcs: &Fields<'_>, context: &mut Context<'_>) -> Option<PullRequestConfig> {
-    let (block, span) = single_block(vcs, "pull_requests", context)?;
-    let fields = Fields::read(&block.body, "`pull_requests`".into(), &span, &PULL_REQUESTS, context);
+fn pull_requests(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<PullRequestConfig> {
     let default = PullRequestConfig::default();
     let has_environment = fields.node("environment").or(fields.node("sensitive_environment")).is_some();
     let comment = fields.optional("comment", context).unwrap_or(default.comment);
@@ -123,13 +116,13 @@ fn pull_requests(vcs: &Fields<'_>, context: &mut Context<'_>) -> Option<PullRequ
         approve_forks: fields
             .optional("forks", context)
             .map_or(default.approve_forks, |Forks { approve }| approve),
-        untrusted_authors: untrusted(&fields, "untrusted_authors", context),
-        untrusted_branches: untrusted(&fields, "untrusted_branches", context),
+        untrusted_authors: untrusted(fields, "untrusted_authors", context),
+        untrusted_branches: untrusted(fields, "untrusted_branches", context),
         comment,
-        takes_commands: takes_commands(&fields, comment, context),
+        takes_commands: takes_commands(fields, comment, context),
         cancel_outdated: fields.optional("cancel_outdated", context).unwrap_or(default.cancel_outdated),
         refresh: fields.optional("refresh", context).unwrap_or(default.refresh),
-        environment: has_environment.then(|| environment(&fields, context)),
+        environment: has_environment.then(|| environment(fields, context)),
     };
     fields.optional("plan", context).unwrap_or(true).then_some(config)
 }

@@ -49,6 +49,7 @@ pub(super) fn watch(
         directory: settings.working_directory.clone(),
         files: settings.command_options.files(),
         patterns: patterns(settings)?,
+        variables: None,
     };
     Ok(Watch {
         workspace: workspace.id,
@@ -57,7 +58,7 @@ pub(super) fn watch(
         reference: repository.reference(),
         tags: tags(repository)?,
         push: if flag("queue-all-runs", false) { OnPush::FromCreation } else { OnPush::AfterFirstRun },
-        supersede: false,
+        supersede: true,
         root: flag("file-triggers-enabled", true).then_some(root),
         pull_requests: flag("speculative-enabled", true).then(PullRequestConfig::default),
         overrides_features: None,

@@ -75,6 +75,39 @@ struct Builder<'a> {
     readers: Vec<(WorkspaceId, WorkspaceId)>,
 }
 
+/// A git source is followed even without a `vcs` block, because a push can outdate its plans.
+fn followed_source(workspace: &config::WorkspaceConfig) -> Option<&config::GitSource> {
+    match workspace.source.as_ref()? {
+        config::Source::Git(git) if !git.is_commit() => Some(git),
+        config::Source::Git(_) | config::Source::Directory { .. } => None,
+    }
+}
+
+/// The Terraform variables that the config file may give a workspace. `None` for a unit, whose inputs are not known.
+fn variables(
+    config: &Config,
+    workspace: &config::WorkspaceConfig,
+) -> Option<serde_json::Map<String, serde_json::Value>> {
+    let of_sets = config.variable_sets.values().flat_map(|set| {
+        let environment = set.environment.keys().chain(set.sensitive_environment.keys());
+        set.variables
+            .keys()
+            .chain(set.sensitive_variables.keys())
+            .map(String::as_str)
+            .chain(from_environment(environment))
+    });
+    let environment =
+        from_environment(workspace.environment.keys().chain(workspace.sensitive_environment.keys()));
+    let unknown = of_sets.chain(environment).chain(workspace.sensitive_variables.keys().map(String::as_str));
+    let unknown = unknown.map(|name| (name.to_owned(), serde_json::Value::Null));
+    let known = workspace.variables.iter().map(|(name, value)| (name.clone(), value.clone()));
+    (!workspace.command_options.terragrunt).then(|| unknown.chain(known).collect())
+}
+
+fn from_environment<'a>(names: impl Iterator<Item = &'a String>) -> impl Iterator<Item = &'a str> {
+    names.filter_map(|name| name.strip_prefix("TF_VAR_"))
+}
+
 impl Builder<'_> {
     async fn add_config(&mut self, config: &Config) -> Result<(), store::Error> {
         self.registry.connections.extend(
@@ -84,7 +117,7 @@ impl Builder<'_> {
             .workspaces
             .values()
             .filter(|one| {
-                one.vcs.is_some()
+                followed_source(one).is_some()
                     || one.drift_detection.is_some()
                     || !one.schedules.is_empty()
                     || one.dependencies().next().is_some()
@@ -109,6 +142,7 @@ impl Builder<'_> {
                 .filter(|old| !config.workspaces.contains_key(*old));
             ids.get(name.as_str()).or_else(|| ids.get(old_name?)).copied()
         };
+        let without_runs = config::VcsConfig::default();
         for workspace in automated {
             let Some(id) = id_of(&workspace.name) else {
                 self.registry.incomplete = true;
@@ -126,9 +160,8 @@ impl Builder<'_> {
                 };
                 self.registry.timetables.insert(id, timetable);
             }
-            let (Some(config::Source::Git(git)), Some(vcs)) = (&workspace.source, &workspace.vcs) else {
-                continue;
-            };
+            let Some(git) = followed_source(workspace) else { continue };
+            let vcs = workspace.vcs.as_deref().unwrap_or(&without_runs);
             let is_proposed = workspace.discovery.as_ref().is_some_and(|discovery| discovery.is_proposed);
             let watch = Watch {
                 workspace: id,
@@ -142,6 +175,7 @@ impl Builder<'_> {
                     directory: workspace.working_directory.clone(),
                     files: workspace.command_options.files(),
                     patterns: vcs.paths.clone(),
+                    variables: variables(config, workspace),
                 }),
                 pull_requests: vcs.pull_requests.clone(),
                 overrides_features: workspace

@@ -109,12 +109,27 @@ impl Repository {
         let is_cut_off = log.len() == git_mirror::MAX_LOGGED;
         if let Some(root) = root {
             let tree = self.live.mirror.tree(commit, None).await?;
-            let triggers = change_impact::Triggers::of(root, &tree);
+            let triggers = self.triggers(root, commit, &tree).await?;
             log.retain(|one| {
                 triggers.affected_by(&change_impact::Changes::new(one.paths.clone(), &tree, [root])).is_some()
             });
         }
         Ok((log, is_cut_off))
+    }
+
+    /// A root's trigger paths at a commit, whose `tree` this is. Only a root that needs them has its variable files read.
+    pub async fn triggers<'r>(
+        &self,
+        root: &'r Root,
+        commit: &str,
+        tree: &change_impact::Tree,
+    ) -> Result<change_impact::Triggers<'r>, git_mirror::Error> {
+        let triggers = change_impact::Triggers::of(root, tree);
+        if !triggers.needs_values() {
+            return Ok(triggers);
+        }
+        let with_texts = self.live.mirror.tree(commit, Some(change_impact::is_settings_file)).await?;
+        Ok(triggers.with_values(root, &with_texts))
     }
 
     /// The workspaces that plan pull requests.

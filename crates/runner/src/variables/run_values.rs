@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::literal::{MAX_BYTES, literal};
-use super::unevaluated::Unevaluated;
+use super::unevaluated::{Unevaluated, undeclared};
 
 /// The variables of a run. No name is in both maps.
 #[derive(Clone, Serialize, Deserialize)]
@@ -44,20 +44,25 @@ impl Values {
                 ));
             }
             let known = literal(value);
-            let argument = command_line.contains(key).then(|| match &known {
+            let must_be_declared = command_line.contains(key);
+            let argument = must_be_declared.then(|| match &known {
                 Ok(Value::String(text)) => text.clone(),
                 _ => value.clone(),
             });
             values.known.remove(key);
             values.unevaluated.remove(key);
             match (known, argument.filter(|text| is_allowed(text))) {
-                (Ok(known), None) => drop(values.known.insert(key.clone(), known)),
+                _ if must_be_declared && !hcl_reader::is_identifier(key) => {
+                    return Err(undeclared(key, [].into_iter()));
+                }
+                (Ok(known), None) if !must_be_declared => drop(values.known.insert(key.clone(), known)),
                 // No configuration can declare this name, and it would make the file invalid.
                 _ if !hcl_reader::is_identifier(key) => {}
                 (_, argument) => {
-                    values
-                        .unevaluated
-                        .insert(key.clone(), Unevaluated { expression: value.clone(), argument });
+                    values.unevaluated.insert(
+                        key.clone(),
+                        Unevaluated { expression: value.clone(), argument, must_be_declared },
+                    );
                 }
             }
         }

@@ -24,6 +24,9 @@ pub(crate) struct Unevaluated {
     pub(crate) expression: String,
     /// The text of the `-var` argument that it came from. It replaces `expression` if the variable has a type.
     pub(crate) argument: Option<String>,
+    /// Whether it came from `-var`, which fails for a variable that is not declared.
+    #[serde(default)]
+    pub(crate) must_be_declared: bool,
 }
 
 /// The input of the step. Holds secrets.
@@ -57,11 +60,24 @@ fn write(path: &Path) -> Result<(), StageError> {
     )
 }
 
+pub(super) fn undeclared<'a>(name: &str, declared: impl Iterator<Item = &'a str>) -> String {
+    let near = text::nearest(name, declared)
+        .map(|near| format!("did you mean {near}? Otherwise, "))
+        .unwrap_or_default();
+    format!(
+        "--var sets {}, but the root module declares no such variable; {near}remove it, or add a `variable` block",
+        text::escaped(name)
+    )
+}
+
 fn tfvars(
     values: &BTreeMap<String, Unevaluated>,
     declared: &BTreeMap<String, Declaration>,
 ) -> Result<String, String> {
     let assignments = values.iter().map(|(name, value)| {
+        if value.must_be_declared && !declared.contains_key(name) {
+            return Err(undeclared(name, declared.keys().map(String::as_str)));
+        }
         let text = match (&value.argument, declared.get(name).and_then(|declared| declared.is_primitive)) {
             (Some(argument), Some(true)) => &hcl_reader::quoted(argument),
             (Some(argument), Some(false)) => argument,

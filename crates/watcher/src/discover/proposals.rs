@@ -171,7 +171,9 @@ impl<'a> Proposer<'a> {
         let mut warnings: Vec<_> = ignored
             .map(|(directory, text)| Note { directory: directory.clone(), text: text.clone() })
             .collect();
-        warnings.extend(resolution.undecided.into_iter().filter(|note| !on_branch.contains(note)));
+        // No workspace could plan what such a move edits.
+        let undecided = if settings.is_some() { &mut errors } else { &mut warnings };
+        undecided.extend(resolution.undecided.into_iter().filter(|note| !on_branch.contains(note)));
         warnings.extend(resolution.unused_modules.into_iter().filter(|note| self.touches(&note.directory)));
         let mut added = Vec::new();
         for one in resolution.changed {

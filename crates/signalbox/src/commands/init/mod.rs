@@ -6,6 +6,7 @@ mod steps;
 
 use std::fs;
 use std::net::TcpListener;
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use cli::args::CONFIG_FILE;
@@ -58,7 +59,14 @@ pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
     };
     let data_dir = match &args.data_dir {
         Some(directory) => std::path::absolute(directory).unwrap_or_else(|_| directory.clone()),
-        None => data_dir(&name_of(&base.file_name().unwrap_or_default().to_string_lossy(), "main"))?,
+        None => {
+            let usual = data_dir(&name_of(&base.file_name().unwrap_or_default().to_string_lossy(), "main"))?;
+            let own = reserve(&usual)?;
+            if own != usual && has_entries(&usual) {
+                proposal.warn_of_other_data(&usual);
+            }
+            own
+        }
     };
     match &current {
         Some(file) if file.findings.count(Severity::Error) > 0 => {
@@ -188,6 +196,23 @@ fn data_dir(name: &str) -> Result<PathBuf, Failure> {
     let none =
         || Failure::usage("there is no location for the daemon's data", "set HOME, or pass --data-dir");
     Ok(data.ok_or_else(none)?.join("signalbox").join(name))
+}
+
+/// Creates `usual`, or else the first of `usual-2`, `usual-3` and so on that does not exist. Another project may have the same name,
+/// even before its daemon has started.
+fn reserve(usual: &Path) -> Result<PathBuf, Failure> {
+    let cannot = |error: std::io::Error| Failure::Local(format!("can't create {}: {error}", usual.display()));
+    usual.parent().map_or(Ok(()), fs::create_dir_all).map_err(cannot)?;
+    let mut path = usual.to_owned();
+    for number in 2.. {
+        match fs::DirBuilder::new().mode(0o700).create(&path) {
+            Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {
+                path = format!("{}-{number}", usual.display()).into()
+            }
+            created => return created.map(|()| path).map_err(cannot),
+        }
+    }
+    Ok(path)
 }
 
 /// Validates the config file, and creates it atomically.
