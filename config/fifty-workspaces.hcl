@@ -22,8 +22,7 @@ project "services" { variable_sets = ["monitoring"] }
 workspace_defaults {
   source "git" { url = "https://git.example.com/infra.git" }
   vcs {
-    push      = true
-    supersede = true
+    push = true
   }
   backend_config = { key = "${workspace.name}.tfstate" }
   access         = { developers = "plan" }

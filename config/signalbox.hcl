@@ -265,7 +265,7 @@ workspace "network-prod" {
   #  push                = true
   #  paths               = ["templates/**"] # in addition to its modules, var_files and backend files
   #  auto_apply_reviewed = false            # true applies a merge whose plan matches the pull request's
-  #  supersede           = true             # a newer push discards an unconfirmed plan
+  #  supersede           = false            # a newer push keeps an unconfirmed plan
   #  connection          = "company"        # this and `repository` usually follow from the URL
   #  repository          = "acme/infra"
   #  tags                = null             # ["v*"] starts runs for tags instead of the branch

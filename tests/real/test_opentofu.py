@@ -89,7 +89,7 @@ def encryption(method, fallback=None):
     return text + f"state {{\nmethod = method.{method}\n{fallback}\n}}\n"
 
 
-def test_the_logs_advice_changes_the_states_encryption(daemon):
+def test_a_run_without_other_changes_rewrites_the_states_encryption(daemon):
     source = daemon.workspace("app", {"main.tf": TWO}, engine="tofu")
     daemon.start()
     assert "--allow-empty-apply" not in daemon.apply("app").log()
@@ -103,12 +103,12 @@ def test_the_logs_advice_changes_the_states_encryption(daemon):
         ("unencrypted.none", "aes_gcm.b", "is still encrypted", "terraform_data"),
     ]:
         configure(method, fallback)
-        log = daemon.run("app").expect("No Changes").log()
-        assert f"Warning: the state {warning}" in log
-        assert "`signalbox run start app --allow-empty-apply`" in log
+        run = daemon.run("app").expect("Needs Confirmation")
+        assert f"Warning: the state {warning}" in run.log()
         assert content not in daemon.cli("state", "pull", "app").stdout
-        assert daemon.apply("app", "--allow-empty-apply").show()["error"] is None
+        assert run.confirm().expect("Applied").show()["error"] is None
         assert content in daemon.cli("state", "pull", "app").stdout
+        daemon.run("app").expect("No Changes")
         assert not daemon.is_locked("app")
         configure(method)
         assert "--allow-empty-apply" not in daemon.run("app").expect("No Changes").log()
@@ -128,6 +128,6 @@ def test_encryption_from_the_environment_reaches_a_backend_on_an_agent(daemon, m
         daemon.stop()
         declare(TF_ENCRYPTION=encryption("aes_gcm.a", "unencrypted.none"))
         daemon.start()
-        assert "the state may still be unencrypted" in daemon.run("app").expect("No Changes").log()
-        assert daemon.apply("app", "--allow-empty-apply").show()["error"] is None
+        assert "the state may still be unencrypted" in daemon.apply("app").log()
+        daemon.run("app").expect("No Changes")
     assert b"encrypted_data" in moto.client("s3").get_object(Bucket=STATE_BUCKET, Key="app")["Body"].read()

@@ -17,6 +17,7 @@ import pytest
 
 from harness.gitea import PASSWORD
 from harness.pages import page
+from harness.people import Token, works
 from harness.util import TIMEOUT_SECONDS, hcl_attributes
 
 USER_TOKEN = "token-of-the-user"
@@ -296,3 +297,20 @@ def test_a_new_address_ends_the_sessions_of_the_old_one(daemon, sign_in):
 
     browser.open(f"{daemon.url}/app/settings/tokens")
     assert "/app/sign-in" in browser.url
+
+
+def test_an_api_token_from_a_sign_on_needs_a_recent_one(daemon, sign_in):
+    handlers = sign_in("new@example.com").opener.handlers
+    [jar] = [one.cookiejar for one in handlers if isinstance(one, urllib.request.HTTPCookieProcessor)]
+    [session] = [cookie.value.split(":")[1] for cookie in jar if ":signalbox_" in cookie.value]
+    token = Token(daemon, session)
+    assert works(daemon, token)
+    daemon.stop()
+    expired = "json_set(data, '$.expires-at', '2001-01-01T00:00:00Z')"
+    daemon.sqlite(f"UPDATE objects SET data = {expired} WHERE name = 'new@example.com' AND data LIKE '%groups%'")
+    daemon.serve()
+
+    assert not works(daemon, token)
+    assert "needs sign-in" in daemon.cli("token", "list").stdout
+    sign_in("new@example.com")
+    assert works(daemon, token)

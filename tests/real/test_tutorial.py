@@ -12,6 +12,7 @@ from harness.guides import DOCS
 from harness.util import execute, wait_for
 
 SECRET = r"signalbox_[\w-]{43}|\b[0-9a-f]{64}\b"
+CHANGE = r"\bchg-\w{16}\b"
 WAITS_FOR_USER = 4
 
 
@@ -29,7 +30,7 @@ class Reader:
         self.browser = browser
         self.daemon, self.directory, self.is_serving = daemon, daemon.home, False
         self.env = daemon.env | {"USER": "ada"}
-        # For each secret in the text, the one that was printed instead.
+        # For each secret and change in the text, the one that was printed instead.
         self.secrets: dict[str, str] = {}
         self.sh("git config --global user.name Ada; git config --global user.email ada@example.com")
 
@@ -54,10 +55,10 @@ class Reader:
             elif assignment := re.fullmatch(r"(\w+)=(\S+)", line):
                 self.env[assignment[1]] = self.own(assignment[2])
             else:
-                output = self.run(line)
+                output = self.run(re.sub(CHANGE, lambda found: self.secrets[found[0]], line))
                 assert re.search(pattern(expected), output), f"{line}\n{output}"
-                shown = re.findall(SECRET, expected)
-                self.secrets.update(zip(shown, re.findall(SECRET, output), strict=False))
+                for kind in (SECRET, CHANGE):
+                    self.secrets.update(zip(re.findall(kind, expected), re.findall(kind, output), strict=False))
 
     def diff(self, block: str) -> None:
         lines, config = self.own(block).splitlines(), self.directory / "signalbox.hcl"

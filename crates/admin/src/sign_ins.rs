@@ -73,7 +73,6 @@ impl Admin {
                 };
                 self.update_object(earlier.id, replace).await.map(drop)
             }
-            None if sign_in.groups.is_empty() => Ok(()),
             None => {
                 let name = Some(email.to_owned());
                 self.create_object(Object::new(

@@ -96,12 +96,7 @@ impl Admin {
             self.check_tags(workspace.organization, project, tags).await?;
         }
         let (admin, organization) = (self.clone(), workspace.organization);
-        let is_owner = self
-            .engine
-            .authorizer()
-            .organization_permissions(caller, organization)
-            .contains(lifecycle::OrganizationPermissionSet::OWN);
-        let is_bound = organization == OrganizationId::CONFIG_FILE && !is_owner;
+        let is_bound = organization == OrganizationId::CONFIG_FILE;
         let changed =
             self.store().change_workspace(id, tags, self.engine.now(), move |workspace, settings| {
                 let before = workspace.name.clone();
@@ -113,7 +108,10 @@ impl Admin {
                 } else if let Some(control) =
                     admin.engine.control_left_by_rename(&before, &workspace.name).filter(|_| is_bound)
                 {
-                    let detail = format!("only an owner can rename the workspace out of {control}");
+                    let detail = format!(
+                        "the new name would take the workspace out of {control}; an owner must first make that cover the \
+                         new name too, or end it"
+                    );
                     Err(Refusal::Invalid { pointer: "/data/attributes/name", detail })
                 } else {
                     admin.check_name_not_in_config(workspace.organization, &workspace.name)

@@ -8,8 +8,8 @@ use lifecycle::access::{ORGANIZATION_ACCESS, ProjectPermissionSet};
 use lifecycle::id::{OrganizationId, PolicySetId, ProjectId, TeamId, TokenId, WorkspaceId};
 use lifecycle::{OrganizationPermissionSet, WorkspacePermissionSet};
 use store::{
-    ACCOUNTS, Access, Credential, Digest, Distrust, ExecutionMode, Link, Membership, Object, Organization,
-    Person, PolicySet, Project, Records, Revoked, SignIn, StoredRelations, Team, TeamAccess,
+    ACCOUNTS, Access, Credential, Digest, Distrust, ExecutionMode, HeldToken, Link, Membership, Object,
+    Organization, Person, PolicySet, Project, Records, Revoked, SignIn, StoredRelations, Team, TeamAccess,
     TeamProjectAccess, Token,
 };
 
@@ -89,6 +89,8 @@ pub(crate) struct Grants {
     /// The last holder of each user name.
     pub(crate) people: HashMap<String, Person>,
     pub(crate) revoked: HashSet<Credential>,
+    /// The tokens that wait for an owner after a restore.
+    pub(crate) held: HashSet<TokenId>,
     /// When each principal's consent was last withdrawn.
     pub(crate) distrusted: HashMap<String, jiff::Timestamp>,
     pub(crate) members: HashMap<String, HashSet<OrganizationId>>,
@@ -148,6 +150,7 @@ impl Grants {
             store.people().await?.into_iter().map(|person| (person.name.clone(), person)).collect();
         granted.revoked =
             store.tracked(ACCOUNTS).await?.into_iter().map(|Revoked(credential)| credential).collect();
+        granted.held = store.tracked(ACCOUNTS).await?.into_iter().map(|HeldToken(id)| id).collect();
         granted.distrusted =
             store.tracked(ACCOUNTS).await?.into_iter().map(|Distrust { of, at }| (of, at)).collect();
         for membership in store.readable_objects::<Membership>().await? {

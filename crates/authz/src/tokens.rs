@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use config::TokenDigest;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{AgentPoolId, TokenId};
 use store::{Credential, Digest, Object, Token};
@@ -11,6 +11,9 @@ use store::{Credential, Digest, Object, Token};
 use crate::Authorizer;
 use crate::grants::StoredGrants;
 use crate::principals::Principal;
+
+/// How long a token shows that its user has signed in, if the sign-in itself is not recorded.
+const SIGN_IN_TERM: SignedDuration = SignedDuration::from_hours(30 * 24);
 
 /// The ID of a pool in the config file.
 pub fn config_pool_id(name: &str) -> AgentPoolId {
@@ -145,7 +148,27 @@ impl Authorizer {
 
     fn holder_of(&self, token: &TokenDigest, now: Timestamp) -> Option<&str> {
         let token = self.stored.tokens.get(&stored_digest(token))?;
-        token.data.expires_at.is_none_or(|at| now < at).then_some(&token.data.who)
+        let is_valid = token.data.expires_at.is_none_or(|at| now < at) && self.pause_of(token, now).is_none();
+        is_valid.then_some(&token.data.who)
+    }
+
+    /// The status of a token that does not work for now: `held` after a restore, or `needs sign-in`.
+    pub fn pause_of(&self, token: &Object<Token>, now: Timestamp) -> Option<&'static str> {
+        if self.grants().held.contains(&token.id) {
+            return Some("held");
+        }
+        // Only a sign-in shows that the provider has not disabled the user.
+        let (Principal::User(_), [Credential::SignIn(address), later @ ..]) =
+            (Principal::parse(&token.data.who), token.data.made_with.as_slice())
+        else {
+            return None;
+        };
+        let is_recent = match self.grants().sign_ins.get(address) {
+            Some(sign_in) => now < sign_in.expires_at,
+            // It is a session, or one has made it.
+            None => later.len() <= 1 && now.duration_since(token.created_at) < SIGN_IN_TERM,
+        };
+        (!is_recent).then_some("needs sign-in")
     }
 
     /// Returns the principal's stored tokens, oldest first.

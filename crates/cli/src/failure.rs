@@ -14,7 +14,7 @@ use super::terminal;
 pub enum Exit {
     /// The command succeeded; a followed run was applied or had nothing to apply.
     Success,
-    /// The command failed, or a followed run errored.
+    /// The command failed, or a followed run or its `after_apply` hook did.
     Errored,
     /// Invalid usage or configuration.
     Usage,
@@ -53,6 +53,7 @@ impl Exit {
     /// Returns the exit status for a finished run.
     pub(crate) fn of(run: &Run) -> Self {
         match run.state() {
+            _ if run.signalbox.has_failed_hook => Self::Errored,
             Some(State::Applied | State::NoChanges | State::PlannedAndFinished) => Self::Success,
             Some(State::Discarded(_) | State::Canceled(_)) => Self::Declined,
             _ => Self::Errored,

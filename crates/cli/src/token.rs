@@ -1,10 +1,10 @@
-//! `signalbox token list` and `signalbox token revoke`.
+//! `signalbox token list`, `revoke` and `resume`.
 
 use jiff::Timestamp;
 use wire::{TokenRevocation, TokenStatus, UserRun};
 
 use super::context::Context;
-use super::failure::Failure;
+use super::failure::{Exit, Failure};
 use super::json_output::SnakeCase;
 use super::output::Output;
 use super::table::Table;
@@ -44,6 +44,34 @@ pub async fn revoke(id: &str, only: bool, Context { client, output }: &Context) 
         ));
     }
     Ok(())
+}
+
+/// Lists the tokens that a restore has held, and lets them work again.
+pub async fn resume(yes: bool, Context { client, output }: &Context) -> Result<Exit, Failure> {
+    let mut held = client.revocable_tokens().await?;
+    held.retain(|token| token.status == "held");
+    if !held.is_empty() && !output.json {
+        output.print(&table(&held, *output))?;
+    }
+    if !held.is_empty() && !yes {
+        let help = "revoke those that were revoked after the backup, and suspend again whoever was suspended";
+        if !output.can_prompt {
+            return Err(Failure::usage(
+                "there is no terminal for the prompt",
+                format!("{help}; then add --yes"),
+            ));
+        }
+        output.note(&format!("first {help}"));
+        if !output.confirm(&format!("Let {} work again?", text::count(held.len(), "token")))? {
+            return Ok(Exit::Declined);
+        }
+    }
+    let resumed = client.resume_tokens().await?;
+    match output.json {
+        true => output.document(&SnakeCase(&resumed), false)?,
+        false => output.print(&format!("Resumed {}.\n", text::count(resumed.len(), "token")))?,
+    }
+    Ok(Exit::Success)
 }
 
 /// A heading and its lines, or nothing if there are none.

@@ -31,7 +31,7 @@ impl std::fmt::Debug for Argument {
 #[derive(Debug, Default)]
 pub(crate) struct Variables {
     pub(crate) values: Vec<RunVariable>,
-    /// The names whose `--var` text is a string or an expression, depending on the variable's type.
+    /// The names that `--var` gives.
     pub(crate) command_line: Vec<String>,
     pub(crate) remarks: Vec<String>,
 }
@@ -70,9 +70,7 @@ pub(crate) fn merge(files: &[PathBuf], arguments: &[Argument]) -> Result<Variabl
     }
     let last: BTreeMap<_, _> = arguments.iter().map(|Argument { name, text }| (name, text)).collect();
     for (name, text) in last {
-        if text.starts_with(['[', '{']) {
-            all.command_line.push(name.clone());
-        }
+        all.command_line.push(name.clone());
         let is_hcl = text.starts_with(['[', '{', '"']) && hcl_reader::expression(text, MAX_BYTES).is_ok();
         let value = if is_hcl { text.clone() } else { quoted(text) };
         values.push(RunVariable { key: name.clone(), value });
@@ -195,22 +193,18 @@ mod tests {
 
     #[test]
     fn type_dependent_argument_is_marked() {
-        for (text, value, is_marked) in [
-            ("eu-west-1", r#""eu-west-1""#, false),
-            ("", r#""""#, false),
-            ("a=b", r#""a=b""#, false),
-            ("C:\\temp\n${x} 5%", r#""C:\\temp\n$${x} 5%""#, false),
-            ("3", r#""3""#, false),
-            (r#"["a", "b"]"#, r#"["a", "b"]"#, true),
-            (r#""x""#, r#""x""#, false),
-            ("[1,", r#""[1,""#, true),
+        for (text, value) in [
+            ("eu-west-1", r#""eu-west-1""#),
+            ("", r#""""#),
+            ("a=b", r#""a=b""#),
+            ("C:\\temp\n${x} 5%", r#""C:\\temp\n$${x} 5%""#),
+            ("3", r#""3""#),
+            (r#"["a", "b"]"#, r#"["a", "b"]"#),
+            (r#""x""#, r#""x""#),
+            ("[1,", r#""[1,""#),
         ] {
             let all = read(&[], &[&format!("v={text}")]).unwrap();
-            assert_eq!(
-                (all.values[0].value.as_str(), all.command_line == ["v"]),
-                (value, is_marked),
-                "{text}"
-            );
+            assert_eq!(all.values[0].value, value, "{text}");
         }
         for argument in ["region", "=x", "1a=x", "a b=x", "a.b=x"] {
             assert!(parse(argument).is_err(), "{argument}");
@@ -223,7 +217,7 @@ mod tests {
         let all = read(&[("a.tfvars", b"a = 60 * 60\nb = 1\n"), ("b.json", json)], &["c=[]", "c=x"]).unwrap();
         let values: Vec<_> = all.values.iter().map(|one| format!("{}={}", one.key, one.value)).collect();
         assert_eq!(values, ["a=60 * 60", r#"b={ "//" = [1.50, null, "$${x}"] }"#, "c=\"x\""]);
-        assert!(all.command_line.is_empty());
+        assert_eq!(all.command_line, ["c"]);
         assert!(all.remarks[0].contains("$schema"), "{:?}", all.remarks);
     }
 

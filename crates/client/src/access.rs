@@ -52,6 +52,15 @@ impl Client {
         self.get_json(self.extension_url(["users", name, "tokens"]), &[]).await
     }
 
+    /// Lets the tokens work again that a restore has held, and returns them.
+    pub async fn resume_tokens(&self) -> Result<Vec<TokenStatus>, ClientError> {
+        self.post_with_long_timeout(
+            self.extension_url(["tokens", "actions", "resume"]),
+            &serde_json::json!({}),
+        )
+        .await
+    }
+
     /// Revokes a token, and returns it with the others that this revoked.
     pub async fn revoke_token(&self, id: &str, how: &TokenRevocation) -> Result<RevokedTokens, ClientError> {
         self.post_with_long_timeout(self.extension_url(["tokens", id, "actions", "revoke"]), how).await

@@ -147,8 +147,8 @@ impl ClientError {
     pub fn help(&self) -> Option<&'static str> {
         match self {
             Self::Unauthorized { .. } => Some(
-                "if it worked before, ask an owner whether it was revoked or its user suspended. Users' tokens are \
-                 listed as `token_sha256` in the daemon's config file; `signalbox token new USER` creates one",
+                "if it worked before, ask an owner whether it was revoked, its user suspended, or a restore awaits `signalbox \
+                 token resume`. With single sign-on, sign in to the web UI every 30 days. Users' tokens are listed as `token_sha256` in the daemon's config file; `signalbox token new USER` creates one",
             ),
             Self::Unreachable { .. } => Some(
                 "is `signalbox serve` running there? --address or SIGNALBOX_ADDRESS names another address",

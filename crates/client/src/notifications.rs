@@ -23,7 +23,7 @@ pub const TRIGGERS: [(&str, &str); 9] = [
 ];
 
 /// The triggers that are suggested for a new notification.
-pub const DEFAULT_TRIGGERS: [&str; 2] = lifecycle::integration::DEFAULT_TRIGGERS;
+pub const DEFAULT_TRIGGERS: [&str; 5] = lifecycle::integration::DEFAULT_TRIGGERS;
 
 /// The host that a notification is sent to. The rest of a webhook's URL is often a secret.
 pub fn notification_host(notification: &Notification) -> String {

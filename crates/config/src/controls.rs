@@ -76,6 +76,12 @@ pub struct FreezeConfig {
 }
 
 impl FreezeConfig {
+    /// Its times as text, which is stored to notice an edit.
+    pub fn times(&self) -> String {
+        let [from, until] = [self.from, self.freeze.until].map(|time| time.map(|time| time.to_string()));
+        [from, until, self.minutes.as_ref().map(ToString::to_string)].map(Option::unwrap_or_default).join("|")
+    }
+
     /// Whether applies are frozen at this time.
     pub fn is_active(&self, now: Timestamp) -> bool {
         self.from.is_none_or(|from| from <= now)

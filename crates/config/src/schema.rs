@@ -713,7 +713,7 @@ pub(crate) const NOTIFICATION: Schema = Schema {
         entry("token", "env(\"SIGNING_KEY\")").doc("string", "unsigned", "Signs a generic message"),
         entry("triggers", "[\"run:errored\"]").doc(
             "event names",
-            "`[\"run:needs_attention\", \"run:errored\"]`",
+            "`[\"run:needs_attention\", \"run:errored\", \"assessment:drifted\", \"assessment:failed\", \"assessment:check_failure\"]`",
             "When a message is sent",
         ),
         entry("enabled", "true").doc("bool", "`true`", "Send messages"),
@@ -880,9 +880,9 @@ pub(crate) const VCS: Schema = Schema {
             "`false`",
             "Apply a merge whose plan matches the reviewed one",
         ),
-        entry("supersede", "true").doc(
+        entry("supersede", "false").doc(
             "bool",
-            "`false`",
+            "`true`",
             "A newer push discards the unconfirmed plan of a push, trigger or schedule",
         ),
         entry("connection", "\"github\"").doc("name of a `vcs` block", "from the source's URL", "The forge"),

@@ -154,8 +154,8 @@ impl Proposal {
             None => format!("{prefix}{path}"),
         });
         let paths = list(&paths.collect::<Vec<_>>());
-        let paths = paths.map(|paths| format!("\npaths     = {paths}")).unwrap_or_default();
-        let push = format!("push      = true\nsupersede = true{paths}");
+        let paths = paths.map(|paths| format!("\npaths = {paths}")).unwrap_or_default();
+        let push = format!("push{} = true{paths}", if paths.is_empty() { "" } else { " " });
         let comment = if forge.is_some() { "" } else { "# " };
         let pull_requests = match (&self.atlantis_file, forge) {
             (Some(_), _) => r#"pull_requests { apply = "after_merge" }"#,

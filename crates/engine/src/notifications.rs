@@ -45,6 +45,27 @@ pub(crate) async fn deliveries_for(
     else {
         return Ok(Vec::new());
     };
+    if trigger != RunTrigger::Completed || !run.has_failed_hook() {
+        return deliveries(context, entry, (run, workspace), trigger, words).await;
+    }
+    // The run has both failed and completed, and each subscriber hears of it once.
+    let mut all = Vec::new();
+    for trigger in [RunTrigger::Errored, trigger] {
+        let mut more =
+            deliveries(context, entry, (run, workspace), trigger, "Hook Failed After Apply").await?;
+        more.retain(|new| all.iter().all(|old: &Delivery| old.notification != new.notification));
+        all.extend(more);
+    }
+    Ok(all)
+}
+
+async fn deliveries(
+    context: &Context,
+    entry: &JournalEntry,
+    (run, workspace): (&Run, &Workspace),
+    trigger: RunTrigger,
+    words: &'static str,
+) -> Result<Vec<Delivery>, store::Error> {
     let told = subscribed(&context.store, workspace, trigger.as_str()).await?;
     let readiness = match trigger == RunTrigger::NeedsAttention && !told.is_empty() {
         true => context.readiness_of(run, workspace).await?,

@@ -82,5 +82,5 @@ pub use error::Error;
 pub use local::LocalExecutor;
 pub use observation::{BoxFuture, Delivery, Executor, Launched, Lost, Observation, Running};
 pub use result::{ExecutionResult, Outcome, Salvaged, SalvagedFile, StepEnd, StepResult};
-pub use run::{can_mount, confine, run, space_left, spawn_confined};
+pub use run::{STABLE_LOG, can_mount, confine, run, space_left, spawn_confined};
 pub use spec::{DEFAULT_TIME_LIMIT_GRACE, FORMAT, FileDigest, OnFailure, Reserve, Spec, Stdout, Step};

@@ -158,6 +158,14 @@ fn parse_stat(stat: &[u8]) -> Option<Process> {
     })
 }
 
+/// Makes the kernel kill this process's descendants before the daemon, when memory runs out.
+pub(crate) fn yield_memory_to_parent() {
+    const FILE: &str = "/proc/self/oom_score_adj";
+    let own = std::fs::read_to_string(FILE).ok().and_then(|text| text.trim().parse::<i32>().ok());
+    // Some sandboxes have no such file, and the steps run all the same.
+    let _ = own.map(|own| std::fs::write(FILE, (own + 500).min(1000).to_string()));
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

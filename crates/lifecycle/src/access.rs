@@ -11,6 +11,9 @@ use crate::{Event, Stage, State};
 /// The reserved actor name for the daemon's own actions.
 pub const DAEMON: &str = "signalbox";
 
+/// The description of the token behind a browser session.
+pub const SESSION_DESCRIPTION: &str = "a browser";
+
 /// A team's access level on a workspace. Each level includes the previous ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -130,7 +133,7 @@ impl WorkspacePermissionSet {
         .union(Self::DELETE)
         .union(Self::MOVE);
     /// The permissions of organization owners.
-    pub const OWNER: Self = Self::all();
+    pub const OWNER: Self = Self::all().difference(Self::VIEW_STATE);
 
     /// Returns the permissions on one run. Its creator may discard or cancel it until the apply stage.
     #[must_use]

@@ -23,6 +23,9 @@ pub struct Approvals {
     pub overridden_rules: BTreeMap<String, String>,
     /// Whether a freeze has kept the plan from being applied.
     pub was_frozen: bool,
+    /// The freezes that have held this plan or one that it replaces, with their [terms](crate::controls::Controls::freeze_terms).
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub frozen_by: BTreeMap<String, String>,
     /// The user who lets the apply start without a fetch of the repository.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fetch_overridden_by: Option<String>,
@@ -83,8 +86,8 @@ pub enum Change {
     Bind(Vec<Requirement>),
     /// Records that a rule keeps the plan from being auto-applied.
     Unapproved,
-    /// Records that a freeze holds the plan.
-    Frozen,
+    /// Records that these freezes hold the plan, with their terms.
+    Frozen(BTreeMap<String, String>),
     /// Records that this user lets the apply start without a fetch of the repository.
     OverrideFetch(String),
     /// Replaces the authors.
@@ -130,7 +133,10 @@ impl Approvals {
                     }
                 }
                 Change::Unapproved => all.was_unapproved = true,
-                Change::Frozen => all.was_frozen = true,
+                Change::Frozen(freezes) => {
+                    all.was_frozen = true;
+                    all.frozen_by.extend(freezes);
+                }
                 Change::OverrideFetch(by) => all.fetch_overridden_by = Some(by),
                 Change::Authors(authors) => all.authors = Some(authors),
                 Change::Repeat(cause) => all.repeated_because = Some(cause),

@@ -198,6 +198,8 @@ catalog! {
             "Use `signalbox run replan {run}` to continue with the newer commit, or apply this one first with `signalbox run confirm {run}`.";
         VariablesChanged: "variables-changed", User, "a variable or a setting has changed since the run was queued",
             "Use `signalbox run replan {run}`, which also takes the current code. To apply the old value, use `signalbox run confirm {run}`.";
+        FreezeLifted: "freeze-lifted", User, "a change of the configuration lifted a freeze that held the plan",
+            "If the freeze should still hold, restore its block. Otherwise, use `signalbox run confirm {run}`.";
         DiffersFromReview: "differs-from-review", User, "the plan differs from the pull request's plan",
             "`signalbox run show {run}` lists the differences.";
     }

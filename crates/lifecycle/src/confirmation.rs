@@ -43,6 +43,8 @@ pub enum Reason {
     NewerCommit(String),
     /// With their names.
     VariablesChanged(Vec<String>),
+    /// With the names of the freezes.
+    FreezeLifted(Vec<String>),
     /// With the other changes that an undo takes back.
     AlsoUndoes(Vec<String>),
     /// With the number of resources that an undo creates or replaces.
@@ -95,6 +97,7 @@ impl ReasonKind {
             | Self::FirstPlan
             | Self::UpstreamDoubt
             | Self::NewerCommit
+            | Self::FreezeLifted
             | Self::VariablesChanged => Force::Always,
             Self::NewExternalState
             | Self::NotReviewed
@@ -144,6 +147,7 @@ impl Reason {
             Self::NewerCommit(_) => ReasonKind::NewerCommit,
             Self::Lapsed(..) => ReasonKind::Lapsed,
             Self::VariablesChanged(_) => ReasonKind::VariablesChanged,
+            Self::FreezeLifted(_) => ReasonKind::FreezeLifted,
             Self::DiffersFromReview { .. } => ReasonKind::DiffersFromReview,
         }
     }
@@ -160,7 +164,9 @@ impl Reason {
             Self::UpstreamFlag(_, flag) => flag.key(),
             Self::UpstreamDoubt(_, Suspicion { run, .. }) => run.to_string(),
             Self::NewerCommit(sha) => sha.clone(),
-            Self::VariablesChanged(names) | Self::AlsoUndoes(names) => names.join(" "),
+            Self::VariablesChanged(names) | Self::FreezeLifted(names) | Self::AlsoUndoes(names) => {
+                names.join(" ")
+            }
             _ => return self.kind().description().code.to_owned(),
         };
         format!("{} {subject}", self.kind().description().code)
@@ -195,6 +201,7 @@ impl Reason {
             | Self::Unapproved(_)
             | Self::NewerCommit(_)
             | Self::VariablesChanged(_)
+            | Self::FreezeLifted(_)
             | Self::Commit(Objection::Unverified | Objection::Superseded)
             | Self::DiffersFromReview { .. } => false,
             // A later plan has these again, for as long as they hold.
@@ -264,6 +271,9 @@ impl fmt::Display for Reason {
             Self::Lapsed(by, cause) => return write!(f, "the confirmation of {by} has lapsed: {cause}"),
             Self::VariablesChanged(names) => {
                 return write!(f, "the plan has the old value of {}", text::escaped(&text::listed(names, "and")));
+            }
+            Self::FreezeLifted(names) => {
+                return write!(f, "the freeze {} held this plan, until a change of the configuration lifted it", text::escaped(&text::listed(names, "and")));
             }
             Self::AlsoUndoes(others) => return write!(f, "this also undoes {}", text::escaped(&text::listed(others, "and"))),
             Self::CreatesAgain(count) => {

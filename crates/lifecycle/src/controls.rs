@@ -1,5 +1,6 @@
 //! The approval rules and freezes that bind a run. Both the gate and the readiness function read them.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use jiff::{SignedDuration, Timestamp};
@@ -28,6 +29,9 @@ pub struct Freeze {
 }
 
 impl Freeze {
+    /// How the name of one that a user has started begins. No block has such a name.
+    pub const MANUAL: &str = "manual.";
+
     /// Whether it has not ended.
     pub fn lasts_at(&self, now: Timestamp) -> bool {
         self.until.is_none_or(|until| now < until)
@@ -56,6 +60,8 @@ pub struct Controls {
     pub requirements: Vec<Requirement>,
     /// The current freezes of its workspace.
     pub freezes: Vec<Freeze>,
+    /// The times of every freeze that exists, current or not, by name. `None` for one that does not cover the workspace.
+    pub freeze_terms: BTreeMap<String, Option<String>>,
     /// The names other than its own by which a freeze covers the workspace.
     pub other_names: Vec<String>,
     /// Why its apply must not be launched now, for a cause that only its readiness shows.
@@ -82,6 +88,26 @@ impl Controls {
     /// The freezes that no user has overridden. An override does not cover a freeze that began later.
     pub fn holding<'a>(&'a self, approvals: &'a Approvals) -> impl Iterator<Item = &'a Freeze> {
         self.freezes.iter().filter(|freeze| !approvals.overridden.contains_key(&freeze.name))
+    }
+
+    /// What a plan records of the freezes that hold it.
+    pub fn holding_terms(&self, approvals: &Approvals) -> BTreeMap<String, String> {
+        let terms = |name| self.freeze_terms.get(name).cloned().flatten().unwrap_or_default();
+        self.holding(approvals).map(|freeze| (freeze.name.clone(), terms(&freeze.name))).collect()
+    }
+
+    /// The freezes that held the plan, and have let go of it other than by their clock or `freeze end`.
+    pub fn lifted(&self, approvals: &Approvals) -> Vec<String> {
+        let is_changed = |name: &String, then: &String| match self.freeze_terms.get(name) {
+            Some(now) => now.as_ref() != Some(then),
+            None => !name.starts_with(Freeze::MANUAL),
+        };
+        let is_over = |name: &String| {
+            !approvals.overridden.contains_key(name) && self.freezes.iter().all(|one| one.name != *name)
+        };
+        let lifted =
+            approvals.frozen_by.iter().filter(|(name, then)| is_over(name) && is_changed(name, then));
+        lifted.map(|(name, _)| name.clone()).collect()
     }
 
     /// Whether the plan's freezes have ended, and it is too old to be applied.

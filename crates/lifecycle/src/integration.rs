@@ -23,7 +23,13 @@ pub const TRIGGERS: [&str; 9] = [
 ];
 
 /// The triggers of a notification that is created without any, except through the API.
-pub const DEFAULT_TRIGGERS: [&str; 2] = ["run:needs_attention", "run:errored"];
+pub const DEFAULT_TRIGGERS: [&str; 5] = [
+    "run:needs_attention",
+    "run:errored",
+    "assessment:drifted",
+    "assessment:failed",
+    "assessment:check_failure",
+];
 
 /// Checks that a notification can subscribe to this event.
 ///

@@ -81,7 +81,7 @@ impl UnappliedPlan<'_> {
         let awaits_fetch =
             self.readiness.blockers.contains(&Blocker::Fetch) && after.fetch_overridden_by.is_none();
         let is_held = is_frozen || awaits_fetch || controls.unmet(&after).next().is_some();
-        changes.extend(is_frozen.then_some(Change::Frozen));
+        changes.extend(is_frozen.then(|| Change::Frozen(controls.holding_terms(&after))));
         let effect = if is_held { Effect::Recorded { counts } } else { Effect::Applies };
         Ok(Confirmed { changes, overridden, effect })
     }
@@ -114,7 +114,7 @@ impl UnappliedPlan<'_> {
         }
         let has_consent = self.state.is_apply_queued() || !self.approvals.confirmations.is_empty();
         if self.readiness.is_frozen() && has_consent {
-            changes.push(Change::Frozen);
+            changes.push(Change::Frozen(self.readiness.controls.holding_terms(self.approvals)));
         }
         if self.approvals.after(&changes).as_ref() == Some(self.approvals) {
             changes.clear();

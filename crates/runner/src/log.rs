@@ -85,6 +85,9 @@ impl Log {
     /// Returns the readable length. Unless `over` is set, excludes held results, and a suffix that could be the start of a secret.
     pub fn len(&self, over: bool) -> io::Result<u64> {
         let mut length = self.bytes.len()?;
+        if matches!(self.bytes, Bytes::Growing(_)) && !over {
+            length = length.min(executor::STABLE_LOG);
+        }
         if let (Bytes::Growing(file), Some(results), false) = (&self.bytes, &self.results, over) {
             length = results.within(file, length)?;
         }

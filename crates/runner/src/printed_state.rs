@@ -32,7 +32,7 @@ const OVERLAP: u64 = 64;
 #[derive(Debug, Clone, Default)]
 pub struct PrintedStates(Arc<Mutex<Scan>>);
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Scan {
     /// Everything before this offset has been searched.
     searched: u64,
@@ -41,7 +41,7 @@ struct Scan {
     last_resort: Option<u64>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Found {
     start: u64,
     /// The end of the opening, which readers may have seen before it was recognized.
@@ -51,8 +51,8 @@ struct Found {
 }
 
 impl Scan {
-    fn update(&mut self, log: &File) -> io::Result<()> {
-        let length = log.metadata()?.len();
+    fn update(&mut self, log: &File, until: u64) -> io::Result<()> {
+        let length = log.metadata()?.len().min(until);
         while self.searched < length {
             let range = self.searched.saturating_sub(OVERLAP)..length.min(self.searched + CHUNK);
             self.search(range.start, &read(log, range.clone())?);
@@ -93,14 +93,20 @@ impl Scan {
 }
 
 impl PrintedStates {
-    fn scanned<T>(&self, log: &File, read: impl FnOnce(&Scan) -> T) -> io::Result<T> {
+    fn scanned<T>(&self, log: &File, until: u64, read: impl FnOnce(&Scan) -> T) -> io::Result<T> {
         let mut scan = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        scan.update(log)?;
-        Ok(read(&scan))
+        scan.update(log, executor::STABLE_LOG)?;
+        if until <= executor::STABLE_LOG {
+            return Ok(read(&scan));
+        }
+        // The rest of a log can still move, so its positions are not kept.
+        let mut rest = scan.clone();
+        rest.update(log, until)?;
+        Ok(read(&rest))
     }
 
-    fn secret_ranges(&self, log: &File) -> io::Result<Vec<Range<u64>>> {
-        self.scanned(log, |scan| {
+    fn secret_ranges(&self, log: &File, until: u64) -> io::Result<Vec<Range<u64>>> {
+        self.scanned(log, until, |scan| {
             let readable = scan.states.iter().filter(|state| !state.is_encrypted);
             readable.map(|state| state.content..state.end.unwrap_or(scan.searched)).collect()
         })
@@ -113,7 +119,7 @@ impl PrintedStates {
 
     /// Masks the states in `bytes`, which were read from the log at `offset`.
     pub(crate) fn mask(&self, log: &File, offset: u64, bytes: &mut [u8]) -> io::Result<()> {
-        for range in self.secret_ranges(log)? {
+        for range in self.secret_ranges(log, offset + bytes.len() as u64)? {
             let [from, to] = [range.start, range.end].map(|at| index(at, offset, bytes.len()));
             blank(&mut bytes[from..to]);
         }
@@ -123,7 +129,7 @@ impl PrintedStates {
     /// Masks the states in the file itself. Call [`rescue`] first. `reopen` opens the log for writing. Safe to retry
     /// after an error.
     pub fn erase(&self, log: &File, reopen: impl Fn() -> io::Result<File>) -> io::Result<()> {
-        for Range { mut start, end } in self.secret_ranges(log)? {
+        for Range { mut start, end } in self.secret_ranges(log, u64::MAX)? {
             let writable = reopen()?;
             while start < end {
                 let mut bytes = read(log, start..end.min(start + CHUNK))?;
@@ -150,7 +156,7 @@ pub fn rescue(run_dir: &RunDir, ended: &Ended) -> Result<Option<Vec<u8>>, StageE
 }
 
 fn last_resort(log: &File) -> io::Result<Option<Vec<u8>>> {
-    let range = PrintedStates::default().scanned(log, |scan| {
+    let range = PrintedStates::default().scanned(log, u64::MAX, |scan| {
         let error = scan.last_resort?;
         let state = scan.states.iter().rfind(|state| state.start < error)?;
         Some(state.start..state.end?)

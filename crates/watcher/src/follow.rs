@@ -119,7 +119,8 @@ async fn fetch(
     repository: &Repository,
     permits: &Semaphore,
 ) -> Result<Obstacles, Error> {
-    if context.is_low_on_space() {
+    // A first fetch can be large. The later ones go on, because a confirmed apply needs one.
+    if context.is_low_on_space() && !repository.live.mirror.exists() {
         return Err(Error::LowSpace);
     }
     let (live, forge) = (&repository.live, repository.forge.as_deref());

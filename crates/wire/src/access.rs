@@ -4,8 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The description of the token behind a browser session.
-pub const SESSION_DESCRIPTION: &str = "a browser";
+pub use lifecycle::access::SESSION_DESCRIPTION;
 
 /// A user of the daemon.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

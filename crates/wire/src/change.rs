@@ -187,6 +187,9 @@ pub struct ChangeRun {
     pub counts: Option<PlanCounts>,
     /// How many policies failed at each level, if any did.
     pub policies: Option<String>,
+    /// Whether an `after_apply` hook of the applied run failed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_failed_hook: bool,
     /// The first line of the run's error message.
     pub error: Option<String>,
     /// The nearest workspaces of the change whose runs come first: upstream ones, or in a teardown, downstream ones.

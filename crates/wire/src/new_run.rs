@@ -53,9 +53,9 @@ pub struct NewRun {
     /// The ID of a backend lock to release before planning. Needs a plan-only run and the permission to force-unlock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub force_unlock: Option<String>,
-    /// Names in `variables` to interpret like `-var` arguments: as a string if the variable has a primitive type, and
-    /// otherwise as an expression. The argument is the value's content if the value is a string, and otherwise the
-    /// value as written.
+    /// Names in `variables` to interpret like `-var` arguments: each must be declared. Text that starts with `[` or `{`
+    /// is a string if the variable has a primitive type, and otherwise an expression. The text is the value's content if
+    /// the value is a string, and otherwise the value as written.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub command_line_variables: Vec<String>,
     /// The runs that one user queues with the same key form a change, and wait for their upstream workspaces.

@@ -163,6 +163,9 @@ pub struct RunExtension {
     /// Whether this is a pull request's current plan, with a failure that can be waived. Lists of runs omit it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_waivable: bool,
+    /// Whether an `after_apply` hook of the applied run failed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_failed_hook: bool,
     /// Whether the run undoes another one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_undo: bool,

@@ -95,6 +95,7 @@ fn attributes() -> RunAttributes {
         variables: vec![],
         signalbox: RunExtension {
             is_undo: false,
+            has_failed_hook: false,
             commit: None,
             source: "tfe-api".into(),
             state: RunState::Known(State::Pending),

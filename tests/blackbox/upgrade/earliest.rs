@@ -103,6 +103,7 @@ async fn old_backup_preserves_tokens_and_team_access() {
     std::fs::write(&backup, MIGRATION_16).unwrap();
     run_with_config_ok(&world, &["restore", backup.to_str().unwrap()]);
     world.start_daemon();
+    super::team::cli(&world, &["token", "resume", "--yes"]);
     let read = async |user: &str, name: &str| {
         let (status, body) =
             world.api(user, "GET", &format!("organizations/acme/workspaces/{name}"), Value::Null).await;

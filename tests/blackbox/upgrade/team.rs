@@ -109,6 +109,8 @@ async fn restores(format: u8, mut kept: Kept) {
     for part in ["waiting", "approved", "frozen", "emptied"] {
         ended.extend(kept.run(part).await);
     }
+    assert!(!kept.accepts("team").await, "a restore holds API tokens");
+    cli(&kept.world, &["token", "resume", "--yes"]);
     kept.assert_answers(&ended).await;
     assert_access_and_holds(format, &kept).await;
     for run in &ended {
@@ -182,7 +184,7 @@ async fn output(world: &World, workspace: &str, name: &str) -> Value {
     world.state(workspace).await.unwrap()["outputs"][name]["value"].take()
 }
 
-fn cli(world: &World, arguments: &[&str]) -> String {
+pub(super) fn cli(world: &World, arguments: &[&str]) -> String {
     let output = world.cli("owner").args(arguments).output().unwrap();
     assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()

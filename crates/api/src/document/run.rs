@@ -175,6 +175,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             is_releasable: readiness.is_releasable(),
             is_overridable: view.workflow.is_overridable,
             is_waivable: view.workflow.is_waivable,
+            has_failed_hook: run.has_failed_hook(),
             is_undo: run.options.undoes.is_some(),
             change: run.options.change.map(|id| id.to_string()),
             plan_counts: plan_counts(run),

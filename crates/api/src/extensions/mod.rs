@@ -270,6 +270,9 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Revokes a token, also one of the config file, and those that were made with it.")
             .conflicts()
             .to(tokens::revoke),
+        post("/api/signalbox/v1/tokens/actions/resume", OrganizationPermissionSet::OWN)
+            .summary("Lets the tokens work again that a restore has held, and lists them.")
+            .to(tokens::resume),
         post("/api/signalbox/v1/users/actions/unlink", OrganizationPermissionSet::OWN)
             .summary("Unlinks a user that single sign-on has created from its account, and revokes its tokens.")
             .conflicts()

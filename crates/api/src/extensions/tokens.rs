@@ -8,7 +8,7 @@ use store::{AgentPool, Credential, Object, Run, Token, Workspace};
 use wire::{RevokedTokens, TokenRevocation, TokenStatus, UserRun};
 
 use crate::jsonapi::{ApiError, Result};
-use crate::operation::{Action, AuthorizedRequest, OnAccount, OnKnownToken, OnUserTokens, Plain};
+use crate::operation::{Action, AuthorizedRequest, OnAccount, OnDaemon, OnKnownToken, OnUserTokens, Plain};
 use crate::reader::Reader;
 
 pub(super) async fn list(on: OnAccount, _: AuthorizedRequest) -> Result<Plain<Vec<TokenStatus>>> {
@@ -35,6 +35,12 @@ pub(super) async fn revoke(
         Vec::new()
     };
     Ok(Plain(RevokedTokens { revoked: revoked(&reader, Some(token), others).await?, runs }))
+}
+
+pub(super) async fn resume(on: OnDaemon, _: AuthorizedRequest) -> Result<Plain<Vec<TokenStatus>>> {
+    let engine = on.reader.api.engine();
+    let resumed = engine.resume_tokens().await?;
+    Ok(Plain(documents(&on.reader, &engine.authorizer(), &resumed).await?))
 }
 
 /// A suspended user's shared tokens keep working, but must not undo the suspension or lock others out.
@@ -126,7 +132,7 @@ async fn documents(
             _ if authorizer.is_revoked(&token.credential()) => "revoked",
             _ if expires_at.is_some_and(|at| at <= engine.now()) => "expired",
             Principal::User(user) if !authorizer.has_access(user) => "suspended",
-            _ => "valid",
+            _ => stored.and_then(|token| authorizer.pause_of(token, engine.now())).unwrap_or("valid"),
         };
         TokenStatus {
             id: token.credential().to_string(),

@@ -30,7 +30,7 @@ const CALLERS: [Caller; 9] = [
     ("", "none", None),
     ("nobody", "wrong", None),
     ("stranger", "strngr", Some(WorkspacePermissionSet::NONE)),
-    ("reader", "read", Some(WorkspacePermissionSet::READ)),
+    ("reader", "read", Some(WorkspacePermissionSet::VIEW)),
     ("planner", "plan", Some(WorkspacePermissionSet::PLAN)),
     ("operator", "write", Some(WorkspacePermissionSet::WRITE)),
     ("admin", "admin", Some(WorkspacePermissionSet::ADMIN)),
@@ -115,8 +115,10 @@ fn is_for_runs(operation: &Operation) -> bool {
         "/api/v2/organizations/{organization}/workspaces/{name}",
         "/api/v2/workspaces/{workspace}",
     ];
-    matches!(operation.permission, Permission::Workspace(Action::ReadState | Action::ReadOutputs))
-        || operation.path.starts_with("/api/registry/")
+    matches!(
+        operation.permission,
+        Permission::Workspace(Action::ReadState | Action::ViewState | Action::ViewOutputs)
+    ) || operation.path.starts_with("/api/registry/")
         || operation.method == Method::GET && RUN_TOKEN_PATHS.contains(&operation.path)
 }
 

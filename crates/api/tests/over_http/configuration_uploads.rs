@@ -71,7 +71,8 @@ async fn uploaded_configuration_can_be_run() {
     assert_eq!(uploaded["attributes"]["status"], "uploaded");
     assert!(uploads.runs().await.is_empty());
     let download = format!("/api/v2/configuration-versions/{}/download", uploaded["id"].as_str().unwrap());
-    assert_eq!(uploads.server.get("reader", &download).await.bytes, content);
+    uploads.server.get("reader", &download).await.ok(404);
+    assert_eq!(uploads.server.get("planner", &download).await.bytes, content);
 
     let mut run: Value =
         serde_json::from_str(&new_run(uploads.server.workspace("uploads").await, json!({}))).unwrap();

@@ -71,7 +71,7 @@ async fn pending_state_becomes_current_after_upload() {
     assert_eq!(current.ok(200)["data"]["id"], announced["data"]["id"]);
     let json = kept["data"]["attributes"]["hosted-json-state-download-url"].as_str().unwrap();
     let json = json.strip_prefix("https://signalbox.example").unwrap();
-    assert_eq!(uploads.server.get("reader", json).await.text(), r#"{"format_version":"1.0"}"#);
+    assert_eq!(uploads.server.get("planner", json).await.text(), r#"{"format_version":"1.0"}"#);
     uploads.server.get("stranger", json).await.ok(404);
 }
 

@@ -133,7 +133,8 @@ async fn state_output_lists_hide_sensitive_values() {
     );
     let url = current["data"]["attributes"]["hosted-state-download-url"].as_str().unwrap();
     let path = url.strip_prefix("https://signalbox.example").unwrap();
-    assert_eq!(server.get("reader", path).await.text(), state);
+    assert_eq!(server.get("planner", path).await.text(), state);
+    server.get("reader", path).await.ok(404);
     server.get("stranger", path).await.ok(404);
     server.get("", path).await.ok(401);
 
@@ -146,7 +147,8 @@ async fn state_output_lists_hide_sensitive_values() {
     assert_eq!(values, [json!("10.0.0.1"), Value::Null]);
     assert_eq!(outputs["data"][1]["attributes"]["detailed-type"], "string");
     let id = outputs["data"][1]["id"].as_str().unwrap();
-    let single = server.get("reader", &format!("/api/v2/state-version-outputs/{id}")).await.ok(200);
+    server.get("reader", &format!("/api/v2/state-version-outputs/{id}")).await.ok(404);
+    let single = server.get("planner", &format!("/api/v2/state-version-outputs/{id}")).await.ok(200);
     assert_eq!(single["data"]["attributes"]["value"], "hunter2");
     server.get("stranger", &format!("/api/v2/state-version-outputs/{id}")).await.ok(404);
     let paged = server

@@ -200,7 +200,7 @@ pub(crate) struct NotificationOptions {
     /// The key that signs messages; - reads it from stdin, and an empty one removes it
     #[arg(long, value_name = "KEY")]
     pub(crate) signing_key: Option<String>,
-    /// An event to send; repeatable. Default for a new notification: run:needs_attention and run:errored
+    /// An event to send; repeatable. Default for a new notification: run:needs_attention, run:errored and every assessment
     #[arg(long, value_name = "EVENT", value_parser = PossibleValuesParser::new(client::TRIGGERS.map(|(name, _)| name)))]
     pub(crate) trigger: Option<Vec<String>>,
     /// Enable the notification

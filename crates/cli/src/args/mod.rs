@@ -276,7 +276,7 @@ pub(crate) enum StateCommand {
         from: Option<String>,
         /// Serial or ID of the new version. Default: the newest
         to: Option<String>,
-        /// Show values that the state does not mark as sensitive, even if the workspace has sensitive variables
+        /// Also show values that may be secret, but are not known to be; needs permission to download the state
         #[arg(long)]
         show_unmarked: bool,
     },

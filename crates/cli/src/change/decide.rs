@@ -142,6 +142,13 @@ pub(super) fn is_approved(
     Ok(yes || output.confirm(&question)?)
 }
 
+/// Whether a plan that `only` asks for waits, and is not among the `selected`.
+pub(super) fn leaves_out(change: &ChangeReview, only: &[String], selected: &[&ChangeRun]) -> bool {
+    let selected: HashSet<_> = selected.iter().map(|run| &run.id).collect();
+    let mut waiting = change.runs.iter().filter(|run| !run.token.is_empty() && !run.is_confirmed());
+    waiting.any(|run| matches(run, only) && !selected.contains(&run.id))
+}
+
 /// Ends `change confirm --follow`, whose exit status could be taken for that of the whole change.
 pub(super) fn note_others(change: &ChangeReview, selected: &[&ChangeRun], output: Output) {
     let has_succeeded =

@@ -133,6 +133,9 @@ fn has_log(run: &ChangeRun, stage: Stage) -> bool {
 }
 
 fn exit_status(runs: &[&ChangeRun]) -> Exit {
+    if runs.iter().any(|run| run.has_failed_hook) {
+        return Exit::Errored;
+    }
     let any = |tone| runs.iter().any(|run| Tone::of(&run.state) == tone);
     let ranked = [
         (Tone::Bad, Exit::Errored),

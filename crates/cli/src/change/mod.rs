@@ -68,7 +68,13 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
             if follow.follow && !context.output.json {
                 decide::note_others(&change, &selected, context.output);
             }
-            Ok(if confirmed.len() < selected.len() { Exit::Errored } else { exit })
+            Ok(match exit {
+                _ if confirmed.len() < selected.len() => Exit::Errored,
+                Exit::Success if follow.follow && decide::leaves_out(&change, &decision.only, &selected) => {
+                    Exit::Waiting
+                }
+                exit => exit,
+            })
         }
         ChangeCommand::Discard { decision } => {
             let change = context.client.change(&resolve(&decision.change, context).await?, false).await?;

@@ -142,7 +142,11 @@ pub(super) async fn undo(
     }
     let Some(change) = &undo.change else {
         let help = format!("see its runs with: signalbox change show {}", line(id));
-        return Err(Failure::refused("no workspace can go back to earlier code, so no run was queued", help));
+        let message = match undo.steps.iter().find_map(|step| step.error.as_deref()) {
+            Some(error) => format!("no run was queued: {}", line(error)),
+            None => "no workspace can go back to earlier code, so no run was queued".to_owned(),
+        };
+        return Err(Failure::refused(message, help));
     };
     if !output.json {
         let queued = undo.steps.iter().filter(|step| step.queued.is_some()).count();

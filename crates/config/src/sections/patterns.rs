@@ -8,7 +8,7 @@ use crate::fields::Fields;
 use crate::suggest::quoted;
 use crate::values::Pattern;
 
-/// Reads the patterns, and warns of those without effect. `what` names the block.
+/// Reads the patterns, and reports those without effect. `what` names the block.
 pub(super) fn workspace_patterns(
     fields: &Fields<'_>,
     what: &str,
@@ -24,8 +24,14 @@ pub(super) fn workspace_patterns(
         {
             let shown =
                 if context.is_external(span) { "this pattern".into() } else { quoted(pattern.as_str()) };
-            let issue = Issue::warning(Code::NoEffect, span, format!("no workspace matches {shown}"));
-            context.report(issue.help("this pattern has no effect"));
+            let message = format!("no workspace matches {shown}");
+            // A mistyped name would protect nothing.
+            context.report(match pattern.as_str().contains('*') {
+                true => Issue::warning(Code::NoEffect, span, message).help("this pattern has no effect"),
+                false => Issue::error(Code::InvalidValue, span, message).help(
+                    "correct or remove the name; for a workspace that this file does not define, end it with `*`",
+                ),
+            });
         }
     }
     if node.items().is_some_and(<[_]>::is_empty) {

@@ -114,6 +114,11 @@ async fn add_own(context: &Context, run: &Run, code: Code<'_>, all: &mut Vec<Aut
     }
     let fetched =
         configuration.as_ref().and_then(|version| version.commit.as_ref()).map(|commit| commit.sha.as_str());
+    let is_of_directory = configuration.is_some() && uploader.is_none() && fetched.is_none();
+    if is_of_directory && run.options.commit.is_none() {
+        all.push(Authors::unknown("its code is a directory, which does not record who edits it"));
+        return Ok(());
+    }
     match run.pinned_key().or(fetched).filter(|commit| uploader.is_none() && Some(*commit) != code.follows) {
         Some(commit) => add_commits(context, run, code.follows, commit, all).await,
         None => Ok(()),

@@ -68,7 +68,7 @@ impl Engine {
         }
         // An override is recorded under the name, so no name may be used twice.
         let entropy = RunId::generate().to_string().to_lowercase();
-        freeze.name = format!("manual.{}", &entropy[entropy.len() - 8..]);
+        freeze.name = format!("{}{}", Freeze::MANUAL, &entropy[entropy.len() - 8..]);
         self.change_freezes(|all| {
             all.push(freeze.clone());
             match all.len() {

@@ -1,5 +1,7 @@
 //! Starts the record of a new plan, with its authors and the confirmations that carry over.
 
+use std::collections::BTreeMap;
+
 use lifecycle::access::DAEMON;
 use lifecycle::approvals::Approvals;
 use lifecycle::hook::{Hook, HookPoint};
@@ -37,6 +39,9 @@ pub(crate) async fn approvals_of(
     if is_covered && (plan.has_changes || run.facts.allow_empty_apply) {
         let follows = plan.basis.as_ref().and_then(|basis| basis.follows.as_deref());
         approvals.authors = Some(authors::of(context, run, Code { configuration, follows }).await);
+    }
+    if run.facts.cause.is_automatic() {
+        approvals.frozen_by = freezes_of_replaced(context, run).await?;
     }
     let Some(earlier) = interrupted(context, run).await?.filter(|earlier| replaces(run, earlier)) else {
         return Ok((approvals, None));
@@ -79,6 +84,17 @@ pub(crate) async fn approvals_of(
         Object::new(workspace.organization, run.id, None, comment, context.now())
     });
     Ok((approvals, note))
+}
+
+/// The freezes that held the previous plan, if the daemon ended it. Otherwise a repeat would escape one that was lifted.
+async fn freezes_of_replaced(context: &Context, run: &Run) -> Result<BTreeMap<String, String>, store::Error> {
+    let previous = full_runs(context, run).await?.find(|other| other.seq < run.seq && other.plan.is_some());
+    Ok(match previous.filter(|other| !other.approvals().frozen_by.is_empty()) {
+        Some(other) if context.store.was_dropped_by_daemon(&other).await? => {
+            other.approvals().frozen_by.clone()
+        }
+        _ => BTreeMap::new(),
+    })
 }
 
 /// Whether the run was queued to repeat the earlier one, or has superseded it as the run of a newer commit does.

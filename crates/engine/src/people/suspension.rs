@@ -2,8 +2,8 @@
 
 use authz::{KnownToken, Principal};
 use store::{
-    ACCOUNTS, AccessChange, Object, Person, PersonStatus, Revoked, Token, TokenSelection, Tracked as _,
-    Withdrawal,
+    ACCOUNTS, AccessChange, HeldToken, Object, Person, PersonStatus, Revoked, Token, TokenSelection,
+    Tracked as _, Withdrawal,
 };
 
 use crate::workspaces::roster;
@@ -68,6 +68,19 @@ impl Engine {
             change.revoked.push(TokenSelection::MadeWith(token.credential()));
         }
         self.change_access(change).await
+    }
+
+    /// Lets the tokens work again that a restore has held, and returns them.
+    pub async fn resume_tokens(&self) -> Result<Vec<KnownToken>, Refusal> {
+        let held = self.store().tracked::<HeldToken>(ACCOUNTS).await?;
+        let records = held.iter().map(|one| one.removed(ACCOUNTS)).collect();
+        self.change_access(AccessChange { records, ..AccessChange::default() }).await?;
+        let authorizer = self.authorizer();
+        Ok(held
+            .iter()
+            .filter_map(|one| authorizer.token_with_id(one.0).cloned())
+            .map(KnownToken::Stored)
+            .collect())
     }
 
     /// Revokes all stored tokens that act as this user, in one transaction.

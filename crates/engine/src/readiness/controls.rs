@@ -1,6 +1,6 @@
 //! Finds the rules and freezes that bind a run now.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use authz::{Authorizer, Principal};
 use config::{ApprovalConfig, ChangeAction, ChangeFilter, Config};
@@ -53,6 +53,18 @@ impl Context {
         started.into_iter().filter(|freeze| freeze.lasts_at(now)).chain(blocks.cloned()).collect()
     }
 
+    /// See [`Controls::freeze_terms`].
+    fn freeze_terms(&self, workspace: &Workspace) -> BTreeMap<String, Option<String>> {
+        let config = self.config();
+        let started = self.settings.freezes.started();
+        let blocks = config.freezes.values().map(|block| (&block.freeze, block.times()));
+        let entry = |(freeze, times): (&Freeze, String)| {
+            let covers = config.names_of(&workspace.name).any(|name| freeze.covers(name));
+            (freeze.name.clone(), covers.then_some(times))
+        };
+        started.iter().map(|freeze| (freeze, String::new())).chain(blocks).map(entry).collect()
+    }
+
     /// The controls of a run. Without a plan, only the freezes. Reads a plan at most once for each filter.
     pub(crate) async fn controls(
         &self,
@@ -63,6 +75,9 @@ impl Context {
         let other_names = self.config().names_of(&workspace.name).skip(1).map(str::to_owned).collect();
         let mut controls =
             Controls { freezes: self.freezes_of(workspace), other_names, ..Controls::default() };
+        if !controls.freezes.is_empty() || plan.is_some_and(|plan| !plan.approvals.frozen_by.is_empty()) {
+            controls.freeze_terms = self.freeze_terms(workspace);
+        }
         let (authorizer, Some(plan)) = (self.authorizer(), plan.filter(|_| !run.facts.plan_only)) else {
             return Ok(controls);
         };

@@ -17,7 +17,7 @@ pub(super) struct Binding<'a> {
 /// Why a reload starts an apply.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Release {
-    /// The rules and freezes that hold it now, as in "the rule db".
+    /// The rules that hold it now, as in "the rule db".
     pub held_by: Vec<String>,
     /// The new or changed rules that may still hold it.
     pub unless: Vec<String>,
@@ -45,7 +45,7 @@ impl<'a> Binding<'a> {
         rules.map(|name| the("rule", name)).chain(freezes.map(|name| the("freeze", name))).collect()
     }
 
-    /// Whether `after` starts the apply of a plan, because only rules and freezes keep its consent from taking effect.
+    /// Whether `after` starts the apply of a plan, because only rules keep its consent from taking effect.
     pub(super) fn release(
         &self,
         after: &Self,
@@ -67,9 +67,9 @@ impl<'a> Binding<'a> {
             }
             release.held_by.extend((!tally.is_met()).then(|| the("rule", &tally.rule)));
         }
-        for blocker in readiness.blockers.iter().filter(|blocker| **blocker != Blocker::Fetch) {
-            let Blocker::Freeze(freeze) = blocker else { return None };
-            release.held_by.push(the("freeze", &freeze.name));
+        // This includes a freeze, because a plan that an edit thaws needs a new confirmation.
+        if readiness.blockers.iter().any(|blocker| *blocker != Blocker::Fetch) {
+            return None;
         }
         for rule in &after.rules {
             let old = self.rule(&rule.name).filter(|old| old.filter == rule.filter);
@@ -154,7 +154,7 @@ mod tests {
         let old = config(&format!("{RULE}{FREEZE}"));
         let left = |new: &str| binding(&old).left_in(&binding(&config(new)));
         assert_eq!(left(""), ["the rule r", "the freeze f"]);
-        assert_eq!(left(&format!("approval \"r\" {{ workspaces = [\"x\"] }}\n{FREEZE}")), ["the rule r"]);
+        assert_eq!(left(&format!("approval \"r\" {{ workspaces = [\"x*\"] }}\n{FREEZE}")), ["the rule r"]);
         assert_eq!(left("approval \"r\" {}\nfreeze \"f\" { until = \"1969-01-01\" }"), ["the freeze f"]);
         assert!(left("approval \"r\" {}\nfreeze \"f\" { from = \"2030-01-01\" }").is_empty());
     }
@@ -163,10 +163,8 @@ mod tests {
     fn an_apply_starts_only_if_nothing_else_holds_it() {
         let both = &*format!("{RULE}{FREEZE}");
         for (old, new, by, expected) in [
-            (FREEZE, "", "u3", Some("the freeze f / ")),
-            (FREEZE, "freeze \"f\" { from = \"2030-01-01\" }", "u3", Some("the freeze f / ")),
-            (FREEZE, "freeze \"g\" { from = \"1960-01-01\" }", "u3", None),
-            (FREEZE, RULE, "u3", Some("the freeze f / the rule r")),
+            (FREEZE, "", "u3", None),
+            (RULE, FREEZE, "u1", None),
             (RULE, "", "u1", Some("the rule r / ")),
             (RULE, "", "u2", None),
             (RULE, "", "u3", None),
@@ -175,7 +173,7 @@ mod tests {
             (RULE, "approval \"r\" { actions = [\"delete\"] }", "u1", Some("the rule r / the rule r")),
             (both, RULE, "u1", None),
             (both, FREEZE, "u1", None),
-            (both, "", "u1", Some("the rule r, the freeze f / ")),
+            (both, "", "u1", None),
             ("approval \"r\" {}", "", "u1", None),
         ] {
             assert_eq!(release(old, new, Some(by)).as_deref(), expected, "{old} to {new}, by {by}");

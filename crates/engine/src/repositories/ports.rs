@@ -48,6 +48,10 @@ impl Connector for NetworkConnector {
 /// A local copy of a repository.
 #[async_trait]
 pub trait Git: Send + Sync {
+    /// Whether a fetch has created the mirror.
+    fn exists(&self) -> bool {
+        true
+    }
     /// See [`Mirror::fetch`].
     async fn fetch(&self, access: &Access, with_default_branch: bool) -> Result<Refs, git_mirror::Error>;
     /// See [`Mirror::fetch_commits`].
@@ -121,6 +125,10 @@ pub trait Git: Send + Sync {
 
 #[async_trait]
 impl Git for Mirror {
+    fn exists(&self) -> bool {
+        self.path().exists()
+    }
+
     async fn fetch(&self, access: &Access, with_default_branch: bool) -> Result<Refs, git_mirror::Error> {
         Self::fetch(self, access, with_default_branch).await
     }

@@ -80,8 +80,8 @@ impl Engine {
     /// a failed state write, and stays locked.
     ///
     /// # Errors
-    /// [`Refusal`] if the workspace, permission or lock is missing, or the state is invalid or conflicts with the
-    /// current one.
+    /// [`Refusal`] if the workspace, permission or lock is missing, the state is invalid or conflicts with the current one, or a
+    /// freeze or a rule holds it.
     pub async fn push_state(
         &self,
         caller: Principal<'_>,
@@ -93,6 +93,7 @@ impl Engine {
         let at = ErrorPointers { state: "/data/attributes/state", lineage: "/data/attributes/lineage" };
         let serial = self.serial_in(workspace, push.serial, push.force).await?;
         let (meta, blob) = self.store_state_blob(push.state, serial, push.lineage.as_deref(), at).await?;
+        self.require_consent_to_push(caller, &current, blob.digest).await?;
         let new = self.new_version(StateVersionId::generate(), workspace, caller, meta, blob);
         self.context.store.push_state_version(new, push.force).await.map_err(refused)
     }
@@ -135,7 +136,7 @@ impl Engine {
         md5: &str,
     ) -> Result<StateVersion, Refusal> {
         let user = Principal::parse(&upload.created_by);
-        self.workspace_for(user, upload.workspace, Action::WriteState).await?;
+        let current = self.workspace_for(user, upload.workspace, Action::WriteState).await?;
         if let Some(announced) = upload.md5.as_ref().filter(|announced| *announced != md5) {
             let detail = format!("the content has MD5 {md5}, but {announced} was declared");
             return Err(Refusal::Invalid { pointer: "", detail });
@@ -143,6 +144,7 @@ impl Engine {
         let at = ErrorPointers { state: "", lineage: "" };
         let serial = self.serial_in(upload.workspace, upload.serial, upload.force).await?;
         let (meta, blob) = self.store_state_blob(state, serial, upload.lineage.as_deref(), at).await?;
+        self.require_consent_to_push(user, &current, blob.digest).await?;
         let new = self.new_version(upload.id, upload.workspace, user, meta, blob);
         self.context.store.finish_state_upload(new).await.map_err(refused)
     }

@@ -5,7 +5,10 @@ use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
 use lifecycle::job::JobEvent;
 use lifecycle::{Event, Stage};
-use store::{Actor, Error, Intent, JobUpdate, Lock, LostApply, RecordError, RunEvent, RunUpdate, Store};
+use store::{
+    ACCOUNTS, AccessChange, Actor, Error, HeldToken, Intent, JobUpdate, Lock, LostApply, RecordError,
+    RunEvent, RunUpdate, Store, Token, TokenSelection, Tracked as _,
+};
 
 /// The reason why the database may lack recent changes.
 #[derive(Debug, Clone, Copy)]
@@ -17,7 +20,7 @@ pub enum Recovery {
 }
 
 /// Cancels and returns all unfinished runs, so that none executes twice. Locks workspaces that were applying. In all
-/// others, the next plan needs confirmation.
+/// others, the next plan needs confirmation. Stored tokens wait for an owner.
 ///
 /// Safe to call again after an error.
 pub async fn cancel_unfinished_runs(
@@ -32,6 +35,7 @@ pub async fn cancel_unfinished_runs(
         Recovery::Adoption => "recovered with `signalbox storage adopt`".to_owned(),
     };
     store.flag_restored(None, now).await?;
+    hold_tokens(store, now).await?;
     let lost = store.lost_applies().await?;
     for apply in &lost {
         lock_after_lost_apply(store, apply, &cause, now).await?;
@@ -77,6 +81,18 @@ pub async fn cancel_unfinished_runs(
     }
     store.record_recovery(lost, now).await?;
     Ok(ended)
+}
+
+/// Any stored token may have been revoked since. Ends the sessions, and holds the others for an owner.
+async fn hold_tokens(store: &Store, now: Timestamp) -> Result<(), Error> {
+    let mut change = AccessChange::default();
+    for token in store.readable_objects::<Token>().await? {
+        match token.data.is_session() {
+            true => change.revoked.push(TokenSelection::One(token.id)),
+            false => change.records.push(HeldToken(token.id).saved(ACCOUNTS)),
+        }
+    }
+    store.change_access(change, now).await.map(drop)
 }
 
 /// Locks the workspace, and saves the apply's state before the sweep deletes it from the bucket.

@@ -392,8 +392,8 @@ impl Settings {
     fn vcs(&self, workspace: Workspace) -> String {
         let mut vcs =
             String::from(if workspace == Workspace::Prod { "tags = [\"v*\"]\n" } else { "push = true\n" });
-        if self.has(Feature::Supersede) {
-            vcs += "supersede = true\n";
+        if !self.has(Feature::Supersede) {
+            vcs += "supersede = false\n";
         }
         if self.has_pull_requests_block(workspace) {
             vcs += &format!("auto_apply_reviewed = {}\npull_requests {{\n", self.needs_review(workspace));

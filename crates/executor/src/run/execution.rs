@@ -23,6 +23,7 @@ use crate::run::child::{self, Started};
 use crate::run::diagnostics::write_diagnostic;
 use crate::run::events::{Events, Responder, Woken};
 use crate::run::log::Log;
+use crate::run::log_limit;
 use crate::run::preserve::Preserved;
 use crate::run::space::SpaceMonitor;
 use crate::run::stop::StopRequest;
@@ -180,6 +181,9 @@ impl Execution {
         let mut used = vec![rusage];
         self.sweep(&mut used);
         self.state.step = None;
+        if let Err(error) = log_limit::remove_middle(self.log.file(), self.reserved_for_log()) {
+            write_diagnostic(format_args!("cannot shorten the log: {error}"));
+        }
 
         let natural = end_of(status);
         // The last required step still counts as successful if it exits cleanly after its timeout.
@@ -260,14 +264,20 @@ impl Execution {
             if let Some(words) = self.space.check(now, &self.spec.working_dir) {
                 self.log.write_message(&words);
             }
+            // Where the file system cannot do this, the space is freed when the step ends.
+            let _ = log_limit::free_middle(self.log.file(), self.reserved_for_log());
             let limit = time_limit.filter(|_| !timed_out);
             let kill = self.stop.kill_at().filter(|_| !tree_killed);
-            let woken = self.wait(limit.into_iter().chain(kill).chain(self.space.look_at()).min());
+            let woken = self.wait(limit.into_iter().chain(kill).chain([now + log_limit::INTERVAL]).min());
             if woken.child_ended {
                 sweep::reap(Some(pid));
             }
             self.handle_events(woken);
         }
+    }
+
+    fn reserved_for_log(&self) -> u64 {
+        self.spec.reserve.as_ref().map_or(0, |reserve| reserve.log)
     }
 
     /// Sends the step's single SIGINT. It normally targets only `pid`, because providers in the same group must outlive

@@ -6,6 +6,7 @@ mod diagnostics;
 mod events;
 mod execution;
 mod log;
+mod log_limit;
 mod messages;
 mod preserve;
 mod program;
@@ -43,6 +44,7 @@ use diagnostics::write_diagnostic;
 use events::Events;
 use execution::Execution;
 use log::Log;
+pub use log_limit::STABLE_LOG;
 use space::SpaceMonitor;
 use stop::StopRequest;
 
@@ -71,6 +73,8 @@ pub(crate) const STAND_BY: &str = "-";
 /// If `directory` is `-`, waits until the launcher writes the path to stdin or exits.
 pub fn run(directory: &Path) -> ExitCode {
     close_inherited_descriptors();
+    // First, because a process that is not dumpable cannot write this.
+    crate::procfs::yield_memory_to_parent();
     // Best effort: protect this process's memory, which holds the steps' secrets.
     let _ = set_dumpable_behavior(DumpableBehavior::NotDumpable);
     // File modes end up in archives and their hashes, so they must not depend on how the daemon was started.

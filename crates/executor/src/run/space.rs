@@ -24,11 +24,6 @@ impl SpaceMonitor {
         Self { reserve, look_at: Instant::now() }
     }
 
-    /// Returns the time of the next check.
-    pub(crate) fn look_at(&self) -> Option<Instant> {
-        self.reserve.is_some().then_some(self.look_at)
-    }
-
     /// If a check is due and space is low, releases the reserve and returns a log message.
     ///
     /// Checks continue afterwards, because the shared reserve may be recreated.
@@ -73,7 +68,6 @@ mod tests {
         let reserve = |when_below| Some(Reserve { path: path.clone(), when_below, log: 0 });
         fs::write(&path, [0; 2048]).unwrap();
         let now = Instant::now();
-        assert_eq!(SpaceMonitor::new(None).look_at(), None);
         assert_eq!(SpaceMonitor::new(reserve(0)).check(now, directory.path()), None);
         assert!(path.exists());
 
@@ -84,7 +78,7 @@ mod tests {
         // A recreated reserve is released at the next scheduled check.
         fs::write(&path, [0; 1]).unwrap();
         assert_eq!(space.check(now + CHECK_INTERVAL, directory.path()), None);
-        assert!(path.exists() && space.look_at() == Some(now + CHECK_INTERVAL * 2));
+        assert!(path.exists() && space.look_at == now + CHECK_INTERVAL * 2);
         assert!(space.check(now + CHECK_INTERVAL * 2, directory.path()).is_some());
         assert_eq!(space.check(now + CHECK_INTERVAL * 3, directory.path()), None);
     }

@@ -31,6 +31,9 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
     }
     all.extend(commits::replacement(workspace, run).map(Reason::NewerCommit));
     all.extend((!run.stamp.names.is_empty()).then(|| Reason::VariablesChanged(run.stamp.names.clone())));
+    all.extend(
+        Some(run.controls.lifted(&run.approvals)).filter(|names| !names.is_empty()).map(Reason::FreezeLifted),
+    );
     // Last, because what is wrong with this very plan matters more.
     all.extend(flags_of_code);
     all.extend(upstream_flags(workspace, run, plan));

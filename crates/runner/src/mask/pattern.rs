@@ -14,7 +14,7 @@ pub(super) fn patterns(text: &str) -> BTreeSet<Vec<u8>> {
     spellings(text).iter().flat_map(|spelling| split(spelling)).collect()
 }
 
-/// Splits `text` into patterns that are long enough to mask.
+/// Splits `text` into patterns. A short rest joins the pattern before it.
 fn split(text: &str) -> Vec<Vec<u8>> {
     let is_short = |words: &[&[u8]]| words.iter().map(|word| word.len()).sum::<usize>() < MIN_SECRET_BYTES;
     let mut all: Vec<Vec<&[u8]>> = Vec::new();
@@ -24,7 +24,8 @@ fn split(text: &str) -> Vec<Vec<u8>> {
             None => all.push(vec![word]),
         }
     }
-    if let Some(rest) = all.pop_if(|last| is_short(last))
+    if all.len() > 1
+        && let Some(rest) = all.pop_if(|last| is_short(last))
         && let Some(last) = all.last_mut()
     {
         last.extend(rest);

@@ -51,7 +51,7 @@ impl Values {
             });
             values.known.remove(key);
             values.unevaluated.remove(key);
-            match (known, argument.filter(|text| is_allowed(text))) {
+            match (known, argument.filter(|text| text.starts_with(['[', '{']) && is_allowed(text))) {
                 _ if must_be_declared && !hcl_reader::is_identifier(key) => {
                     return Err(undeclared(key, [].into_iter()));
                 }

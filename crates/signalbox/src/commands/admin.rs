@@ -39,6 +39,9 @@ pub(super) fn run(command: AdminCommand, global: &Global, output: Output) -> Res
             run_async(cli::token::list(user.as_deref(), &Context::new(global, output)?))
                 .map(|()| Exit::Success.into())
         }
+        AdminCommand::Token(TokenCommand::Resume { yes }) => {
+            run_async(cli::token::resume(yes, &Context::new(global, output)?)).map(Into::into)
+        }
         AdminCommand::Token(TokenCommand::Revoke { id, only }) => {
             run_async(token::revoke(&id, only, &Context::new(global, output)?)).map(|()| Exit::Success.into())
         }

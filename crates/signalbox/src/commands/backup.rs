@@ -177,8 +177,8 @@ pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Resul
         heading("note:")
     ));
     output.note(&format!(
-        "{} access that was ended later works again. Repeat each later `signalbox user suspend`, `signalbox token revoke` \
-         and `signalbox identity rotate-key --revoke`",
+        "{} sessions are over, and API tokens are held. Repeat each later `signalbox user suspend`, `signalbox token revoke` \
+         and `signalbox identity rotate-key --revoke`; then run `signalbox token resume`",
         heading("note:")
     ));
     Ok(report(&problems, summary, output))

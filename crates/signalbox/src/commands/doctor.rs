@@ -347,9 +347,10 @@ async fn check_data(config: &Config, deep: bool, findings: &mut Findings) {
         Ok(free) if free < config.server.min_free_space => findings.bad(
             "space",
             format!(
-                "{} free, which is less than min_free_space ({})",
+                "{} free, which is less than min_free_space ({}); the data directory's largest parts are {}",
                 text::bytes(free),
-                text::bytes(config.server.min_free_space)
+                text::bytes(config.server.min_free_space),
+                super::disk_usage::largest(data_dir)
             ),
             "free some space: no run starts until then (docs/operations/troubleshooting.md)",
         ),

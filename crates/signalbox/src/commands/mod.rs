@@ -14,6 +14,7 @@ mod config_diff;
 #[cfg(daemon)]
 mod discovery;
 #[cfg(daemon)]
+mod disk_usage;
 mod doctor;
 #[cfg(daemon)]
 mod encryption;

@@ -326,7 +326,7 @@ pub struct RunOptions {
     /// The names of those variables.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub variable_names: Vec<String>,
-    /// The names of the variables whose text is a string or an expression, depending on their declared type.
+    /// The names of the variables that were given as with `-var`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub command_line_variables: Vec<String>,
     /// Whether to start from an empty state even though an existing one was detected.

@@ -36,6 +36,11 @@ pub struct Token {
 impl Token {
     /// The parent of users' tokens.
     pub const USERS: &str = "users";
+
+    /// Whether a browser holds it.
+    pub fn is_session(&self) -> bool {
+        self.description == lifecycle::access::SESSION_DESCRIPTION
+    }
 }
 
 impl Object<Token> {
@@ -87,6 +92,19 @@ impl Tracked for Revoked {
             Credential::Configured(digest) => digest.to_string(),
             other => other.to_string(),
         }
+    }
+}
+
+/// A stored token that does not work until an owner resumes it, because a restore may have undone its revocation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HeldToken(pub TokenId);
+
+impl Tracked for HeldToken {
+    const KIND: &'static str = "held-token";
+    const AFFECTS_CONSENT: bool = false;
+
+    fn name(&self) -> String {
+        self.0.to_string()
     }
 }
 

@@ -33,7 +33,7 @@ async fn new_data_directory_is_private() {
     assert_eq!(mode(&data), 0o700);
     assert_eq!(
         names(&data),
-        ["blobs", "keys", "lock", "signalbox.db", "signalbox.db-shm", "signalbox.db-wal"]
+        [".gitignore", "blobs", "keys", "lock", "signalbox.db", "signalbox.db-shm", "signalbox.db-wal"]
     );
     for file in ["keys", "lock", "signalbox.db", "signalbox.db-shm", "signalbox.db-wal"] {
         assert_eq!(mode(&data.join(file)), 0o600, "{file}");
@@ -101,7 +101,7 @@ async fn data_survives_close_and_drop() {
     assert_eq!(other.create_workspace(NewWorkspace::named("storage", now())).await, Err(Error::Closed));
     assert_eq!(other.workspaces().await, Err(Error::Closed));
     // A clean shutdown removes the WAL files.
-    assert_eq!(names(dir.path()), ["blobs", "keys", "lock", "signalbox.db"]);
+    assert_eq!(names(dir.path()), [".gitignore", "blobs", "keys", "lock", "signalbox.db"]);
 
     let store = Store::open(dir.path()).await.unwrap();
     assert_eq!(store.workspaces().await.unwrap(), std::slice::from_ref(&workspace));

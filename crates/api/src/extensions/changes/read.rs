@@ -291,6 +291,7 @@ fn row(
         since: run.state_changed_at,
         counts,
         policies: run.policy.as_ref().and_then(|check| failed_policies(check.counts)),
+        has_failed_hook: run.has_failed_hook(),
         error: run.error.as_deref().map(first_line),
         depends_on,
         level,

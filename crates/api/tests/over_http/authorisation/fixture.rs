@@ -132,7 +132,7 @@ impl Fixture {
         // Seed directly: the API cannot grant access to config file workspaces.
         let project = OrganizationId::CONFIG_FILE.default_project().to_string();
         let access =
-            TeamAccess { team: authz::config_team_id("readers"), access: Access::Level(AccessLevel::Read) };
+            TeamAccess { team: authz::config_team_id("planners"), access: Access::Level(AccessLevel::Read) };
         let access = store::Object::new(OrganizationId::CONFIG_FILE, workspace, None, access, now);
         let access = store.create(access).await.unwrap();
         let source = seeding.workspace("guarded").await;

@@ -73,7 +73,8 @@ impl World {
             address = address.replace(&format!("{{{}}}", variable.name), self.named(&variable.name));
         }
         let needed = operation.parameters.iter().filter(|parameter| parameter.required);
-        let query: Vec<_> = needed.map(|one| format!("{}={}", one.name, self.named(one.name))).collect();
+        let value = |name| self.named(if name == "to" { "state_version" } else { name });
+        let query: Vec<_> = needed.map(|one| format!("{}={}", one.name, value(one.name))).collect();
         if query.is_empty() { address } else { format!("{address}?{}", query.join("&")) }
     }
 

@@ -156,7 +156,7 @@ workspace "network" {{
   sensitive_variables = {{ password = "hunter3" }}
   source "git" {{
     url = "https://user:hunter2@git.example/infra.git"
-    ref = "main"
+    ref = "0123456789012345678901234567890123456789"
   }}
   access = {{ writers = "write", planners = "plan", readers = "read", admins = "admin" }}
 }}

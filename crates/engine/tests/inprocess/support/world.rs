@@ -167,7 +167,7 @@ team "operators" {{ members = [{}] }}
 team "planners" {{ members = ["planner"] }}
 policy_set "baseline" {{
   path       = "./policies"
-  workspaces = ["guarded"]
+  workspaces = ["guarded*"]
 }}
 "#,
         data_dir.display(),
@@ -180,7 +180,8 @@ policy_set "baseline" {{
     }
     for name in &shape.workspaces {
         let source = if name.starts_with("fetched") {
-            "source \"git\" { url = \"https://git.example.com/infra.git\" }"
+            // No watcher runs here, and only a commit needs none.
+            "source \"git\" {\nurl = \"https://git.example.com/infra.git\"\nref = \"0123456789012345678901234567890123456789\"\n}"
         } else {
             "source \"directory\" { path = \"./infra\" }"
         };

@@ -147,6 +147,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
             (run.facts.consent, plan.former_approvers) = (Consent::None, vec!["ada".into()]);
             run.approvals.confirmations.push(Confirmation { by: "ada".into(), ..Confirmation::default() });
         }
+        ReasonKind::FreezeLifted => run.approvals.frozen_by = [("weekend".into(), String::new())].into(),
         ReasonKind::VariablesChanged => run.stamp.names.push("size".into()),
         ReasonKind::Paused => workspace.flags.push(flag(FlagKind::Stopped)),
         ReasonKind::Undecided => workspace.flags.push(flag(FlagKind::Undecided)),

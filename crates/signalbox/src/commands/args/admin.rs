@@ -253,6 +253,14 @@ pub(crate) enum TokenCommand {
         #[arg(long)]
         only: bool,
     },
+    /// After a restore, list the API tokens and let them work again
+    ///
+    /// Needs an owner's token from the config file, or a new one. Revoke first what was revoked after the backup.
+    Resume {
+        /// Do not ask for confirmation
+        #[arg(long, short)]
+        yes: bool,
+    },
 }
 
 #[derive(Debug, Subcommand)]

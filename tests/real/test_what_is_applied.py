@@ -1,0 +1,130 @@
+"""With the default settings, what is applied is what was meant, and a green pull request was planned."""
+
+from contextlib import closing
+
+import pytest
+
+from harness.forges import start_forge
+from harness.git import local_repository
+from harness.util import execute, write_files
+from harness.workflow import await_status, connect, monorepo, nth_run, root, run_of, watch
+
+SIZED = 'variable "size" { default = "small" }\nresource "terraform_data" "a" { input = var.size }\n'
+
+
+def test_a_second_repository_of_the_same_name_gets_its_own_data(daemon, tmp_path):
+    directories = []
+    for project in ("shop", "blog"):
+        infra = write_files(tmp_path / project / "infra", {"main.tf": SIZED})
+        execute("signalbox", "init", cwd=infra, env=daemon.env)
+        lines = (infra / "signalbox.hcl").read_text().splitlines()
+        [line] = [line for line in lines if line.strip().startswith("data_dir")]
+        directories.append(line.split("=")[1].strip())
+    assert directories[0] != directories[1]
+
+
+@pytest.fixture
+def forge(daemon, tmp_path):
+    with closing(start_forge("github", tmp_path / "forge")) as forge:
+        yield forge
+
+
+def start(daemon, forge, files, **settings):
+    forge.clone.push(files)
+    connect(daemon, forge.connection | {"poll_interval": "1s"})
+    watch(daemon, "app", forge.url, **settings)
+    daemon.start()
+    daemon.apply("app")
+
+
+def test_a_workspace_with_its_own_paths_keeps_the_defaults_of_vcs(daemon, forge):
+    daemon.extra_config += "workspace_defaults {\nvcs {\npush = true\npull_requests {}\n}\n}\n"
+    start(daemon, forge, monorepo("app"), vcs='push = true\npaths = ["shared/**"]')
+    _, sha = forge.open("delete", {"envs/app/main.tf": "# nothing\n"})
+    await_status(forge, sha, "success", "signalbox/app")
+    assert run_of(daemon, "app", sha).plan_json()["resource_changes"][0]["change"]["actions"] == ["delete"]
+
+
+@pytest.mark.parametrize("given", ["file", "setting", "module"])
+def test_an_edit_of_a_file_that_a_variable_names_is_planned(daemon, forge, given):
+    reads = 'variable "users_file" {}\nresource "terraform_data" "a" { input = file(var.users_file) }\n'
+    path, settings = "../../shared/users.txt", {}
+    files = {"shared/users.txt": "ada", "envs/app/main.tf": reads}
+    if given == "setting":
+        settings = {"variables": {"users_file": path}}
+    else:
+        files["envs/app/terraform.tfvars"] = f'users_file = "{path}"\n'
+    if given == "module":
+        call = 'module "users" {\nsource = "../../modules/users"\nusers_file = var.users_file\n}\n'
+        files |= {"modules/users/main.tf": reads, "envs/app/main.tf": 'variable "users_file" {}\n' + call}
+    start(daemon, forge, files, **settings)
+
+    _, other = forge.open("unrelated", {"shared/notes.txt": "x"})
+    await_status(forge, other, "success", description="No workspace is affected")
+    number, sha = forge.open("users", {"shared/users.txt": "ada bob"})
+    await_status(forge, sha, "success", "signalbox/app")
+    run_of(daemon, "app", forge.merge(number, "merge")).expect("Needs Confirmation")
+
+
+def test_line_endings_that_git_converts_start_a_run(daemon, forge):
+    main = 'resource "terraform_data" "a" { input = file("run.sh") }\n'
+    start(daemon, forge, {"envs/app/main.tf": main, "envs/app/run.sh": "one\ntwo\n"})
+    sha = forge.clone.push({".gitattributes": "*.sh text eol=crlf\n"})
+    run_of(daemon, "app", sha).expect("Needs Confirmation")
+
+
+def test_a_mistyped_variable_fails(daemon):
+    daemon.workspace("app", {"main.tf": SIZED})
+    daemon.start()
+    result = daemon.cli("run", "start", "app", "--var", "sise=large", "--auto-apply", "--follow", status=1)
+    assert "sise" in result.stdout + result.stderr
+    assert daemon.json("state", "history", "app")["states"] == []
+
+
+def test_a_revert_replaces_the_bad_plan(daemon, tmp_path):
+    clone = local_repository(tmp_path)
+    clone.push(monorepo("app"))
+    watch(daemon, "app", clone.url, vcs="push = true")
+    daemon.start()
+    daemon.apply("app")
+    bad = clone.push({"envs/app/main.tf": root("bad")})
+    daemon.cli("vcs", "sync")
+    waiting = run_of(daemon, "app", bad).expect("Needs Confirmation")
+    revert = clone.push({"envs/app/main.tf": root("small")})
+    daemon.cli("vcs", "sync")
+    waiting.ends("Discarded")
+    run_of(daemon, "app", revert).expect("No Changes")
+
+
+def test_a_source_without_a_vcs_block_is_checked_before_an_apply(daemon, tmp_path):
+    clone = local_repository(tmp_path)
+    clone.push({"main.tf": SIZED})
+    daemon.workspace("app", blocks=f'source "git" {{ url = "{clone.url}" }}\n')
+    daemon.start()
+    daemon.apply("app")
+    clone.push({"main.tf": SIZED.replace("small", "bad")})
+    waiting = daemon.run("app").expect("Needs Confirmation")
+    clone.push({"main.tf": SIZED})
+    daemon.cli("run", "confirm", waiting.id, "--yes", "--follow", status=None)
+    assert waiting.status() != "applied"
+    assert "bad" not in daemon.cli("state", "pull", "app").stdout
+
+
+def test_latest_is_not_applied_unseen_and_an_undo_is_undone_only_by_its_id(daemon):
+    source = daemon.workspace("app", {"main.tf": SIZED})
+    daemon.start()
+    daemon.apply("app")
+    (source / "main.tf").write_text(SIZED.replace("small", "bad"))
+    daemon.cli("run", "start", "*", "--follow", status=4)
+    run = nth_run(daemon, "app", 2)
+    change = daemon.json("change", "show", "latest")["id"]
+    assert change in daemon.cli("change", "confirm", "latest", "--yes", status=1).stderr
+    assert run.id in daemon.cli("run", "confirm", "latest", "--yes", status=1).stderr
+    daemon.cli("change", "confirm", change, "--yes", "--follow")
+
+    daemon.cli("change", "undo", "latest", "--follow", status=4)
+    undo = daemon.json("change", "show", "latest")["id"]
+    daemon.cli("change", "confirm", undo, "--include", "app", "--yes", "--follow")
+    assert undo in daemon.cli("change", "undo", "latest", status=1).stderr
+    assert "itself an undo" in daemon.cli("run", "undo", "app", status=1).stderr
+    daemon.cli("change", "undo", undo)
