@@ -61,6 +61,10 @@ pub fn commit(repository: &Path, module: &str, message: &str) {
     }
 }
 
+pub async fn newest_change(world: &World) -> String {
+    world.client("owner").list_changes(1, 1).await.unwrap().changes.remove(0).id
+}
+
 pub fn cli(world: &World, arguments: &str, status: i32) {
     let output = world.cli("owner").args(arguments.split(' ')).output().unwrap();
     assert_eq!(output.status.code(), Some(status), "{}", String::from_utf8_lossy(&output.stderr));
@@ -114,7 +118,7 @@ async fn graph_updates_live_but_selection_is_fixed() {
     browser.goes_to("/app/acme/changes").await;
     browser.clicks("#changes a").await;
     browser.clicks("input[aria-label='Select app']").await;
-    cli(&world, "change confirm latest --yes", 0);
+    cli(&world, &format!("change confirm {} --yes", newest_change(&world).await), 0);
     browser.shows("#newer-plans:not([hidden])", "will not confirm").await;
     assert_eq!([browser.count(".graph .good").await, browser.count(".graph .waits").await], [1, 1]);
     audit(&browser, DESKTOP, "change-graph").await;

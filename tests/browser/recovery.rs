@@ -57,7 +57,8 @@ async fn failed_release_is_retried_stopped_and_undone() {
     browser.clicks("#retry button").await;
     browser.shows(".notice.good", "You retried 2 runs").await;
     cli(&world, "change show latest --follow", 4);
-    cli(&world, "change confirm latest --only dev-eu --yes --follow", 0);
+    let change = crate::changes::newest_change(&world).await;
+    cli(&world, &format!("change confirm {change} --only dev-eu --yes --follow"), 0);
     browser.goes_to("/app/acme/changes").await;
     browser.clicks("#changes a").await;
     browser.clicks("#cancel summary").await;

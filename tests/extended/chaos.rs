@@ -109,6 +109,9 @@ impl Chaos {
                 if now.state_name() == "Needs Confirmation" {
                     let _ = self.world.act("operator", run, RunAction::Apply).await;
                 }
+                if now.state_name() == "Pending" {
+                    self.unlock().await;
+                }
                 Some(now).filter(Run::is_final)
             });
             ended.push(over.await);
@@ -126,10 +129,15 @@ impl Chaos {
             }
         }
         self.world.assert_no_leaked_processes();
+        self.unlock().await;
+        self.only_daemon_killed = true;
+    }
+
+    /// A killed apply locks the workspace for review, which holds the runs behind it. Unlocking is safe in this test.
+    async fn unlock(&self) {
         for workspace in WORKSPACES {
-            // A killed apply locks the workspace for review. Unlocking is safe in this test.
             let found = self.world.workspace(workspace).await;
-            if found.locked {
+            if found.signalbox.locked_at.is_some() {
                 assert!(
                     !self.only_daemon_killed,
                     "{workspace} was locked, though nothing but daemons was killed"
@@ -137,7 +145,6 @@ impl Chaos {
                 self.world.client("owner").force_unlock_workspace(&found.id).await.expect("it is unlocked");
             }
         }
-        self.only_daemon_killed = true;
     }
 }
 

@@ -150,20 +150,20 @@ async fn config_diff_shows_changes_without_secrets() {
 async fn config_diff_names_what_leaves_a_control_and_the_applies_that_start() {
     let controls = "freeze \"close\" {\nworkspaces = [\"frozen-*\"]\nfrom = \"2020-01-01\"\n}\n\
                     approval \"two\" {\nworkspaces = [\"ruled-*\"]\ncount = 2\n}";
-    // The operator starts the runs, and so is their author.
+    // The operator starts the runs, and so is their author, beside the unknown one of the directory.
     let cases = [
-        ("frozen-confirmed", Some("operator"), true),
-        ("frozen-undecided", None, false),
-        ("ruled-approved", Some("admin"), true),
-        ("ruled-by-author", Some("operator"), false),
+        ("frozen-confirmed", &["operator"][..], false),
+        ("frozen-undecided", &[], false),
+        ("ruled-approved", &["admin", "owner"], true),
+        ("ruled-by-author", &["operator"], false),
     ];
     let setup = cases.iter().fold(Setup::new(), |setup, (name, ..)| setup.workspace(name, terraform::SIMPLE));
     let world = setup.block(controls).start();
     let (mut expected, mut starting) = (Vec::new(), Vec::new());
-    for (name, confirmer, starts) in cases {
+    for (name, confirmers, starts) in cases {
         let run = world.queue(name).await;
         world.reaches(&run, "Needs Confirmation").await;
-        if let Some(user) = confirmer {
+        for user in confirmers {
             let (status, _, errors) = cli(&world, user, &["run", "confirm", &run.resource.id, "--yes"]);
             assert_eq!(status, 0, "{errors}");
         }

@@ -240,8 +240,9 @@ async fn include_pattern_stays_within_only() {
         ["run start * --auto-apply --follow", "run start * --destroy --follow"].map(status),
         [Some(0), Some(4)]
     );
+    let change = world.client("operator").list_changes(1, 1).await.unwrap().changes.remove(0).id;
 
-    let confirmed = status("change confirm latest --yes --only dev-* --include * --follow");
+    let confirmed = status(&format!("change confirm {change} --yes --only dev-* --include * --follow"));
 
     assert_eq!((confirmed, world.resources("dev-a").await.len()), (Some(0), 0));
     assert_eq!(world.workspace("prod-a").await.current_run.unwrap().state_name(), "Needs Confirmation");

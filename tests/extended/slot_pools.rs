@@ -17,9 +17,12 @@ fn silent_server() -> String {
     format!("git://{address}/infra.git")
 }
 
+/// A commit is not polled, so only runs fetch it.
+const COMMIT: &str = "0123456789012345678901234567890123456789";
+
 fn workspace(name: &str, url: &str) -> String {
     format!(
-        "workspace {name:?} {{\n  source \"git\" {{ url = {url:?} }}\n  access = {{ operators = \"write\" }}\n}}"
+        "workspace {name:?} {{\n  source \"git\" {{\nurl = {url:?}\nref = {COMMIT:?}\n}}\n  access = {{ operators = \"write\" }}\n}}"
     )
 }
 

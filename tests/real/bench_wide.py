@@ -60,7 +60,7 @@ def measure_home(daemon: Daemon) -> bool:
 
 def measure_confirmation(daemon: Daemon) -> bool:
     began = time.monotonic()
-    status = daemon.cli("change", "confirm", "latest", "--yes", status=None).returncode
+    status = daemon.cli("change", "confirm", daemon.latest(), "--yes", status=None).returncode
     took = time.monotonic() - began
     report("`change confirm` of all", f"{took:.1f} s, exit {status} (target: 20 s, exit 0)")
     return took <= 20 and status == 0

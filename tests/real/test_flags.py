@@ -306,7 +306,7 @@ def test_nothing_but_a_confirmation_brings_back_an_undone_release(daemon, gitea,
     await_comment(repository.comments, number, "flagged: a user stopped or undid a change")
     merged = run_of(daemon, "app", repository.merge(number, "squash")).waits_for("auto-apply-paused")
 
-    assert "owner undid" in signalbox("change", "confirm", "latest", "--yes", status=1)
+    assert "owner undid" in signalbox("change", "confirm", daemon.latest(), "--yes", status=1)
     merged.act("discard")
     daemon.run("app", "--auto-apply").waits_for("auto-apply-paused").act("discard")
     assert "has been undone" in signalbox("run", "retry", bad.id, status=1)

@@ -16,7 +16,9 @@ RULE = 'approval "prod" { workspaces = ["prod*"] }\n'
 
 
 @pytest.mark.parametrize(
-    "older", ["", FREEZE.replace("2100", "2021"), FREEZE.replace("prod*", "dev*")], ids=["gone", "over", "moved"]
+    "older",
+    ["", FREEZE.replace("2100", "2021"), FREEZE.replace("prod*", "dev*")],
+    ids=["gone", "over", "moved"],
 )
 def test_a_plan_that_an_older_config_thaws_needs_a_new_confirmation(daemon, older):
     daemon.workspace("prod", {"main.tf": SIZED})

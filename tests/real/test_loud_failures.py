@@ -59,7 +59,9 @@ def test_a_confirmation_that_leaves_a_plan_out_does_not_succeed(daemon):
 def test_a_log_keeps_its_start_and_its_end_and_the_apply_goes_on(daemon, scratch):
     flood = f"echo first; yes {'x' * 200} | head -c 300M; echo; echo last; touch {scratch}/full"
     wait = f"; until test -e {scratch}/go; do sleep 0.05; done"
-    daemon.workspace("app", {"main.tf": SIZED}, blocks=hook("before_apply", flood + wait), environment={"SCRATCH": scratch})
+    daemon.workspace(
+        "app", {"main.tf": SIZED}, blocks=hook("before_apply", flood + wait), environment={"SCRATCH": scratch}
+    )
     daemon.start()
     run = daemon.run("app", "--auto-apply")
     wait_for("the output", (scratch / "full").exists)
@@ -74,7 +76,9 @@ def test_a_log_keeps_its_start_and_its_end_and_the_apply_goes_on(daemon, scratch
 
 
 def test_the_kernel_prefers_to_kill_a_run(daemon):
-    daemon.workspace("app", {"main.tf": SIZED}, blocks=hook("before_plan", "echo score $(cat /proc/self/oom_score_adj)"))
+    daemon.workspace(
+        "app", {"main.tf": SIZED}, blocks=hook("before_plan", "echo score $(cat /proc/self/oom_score_adj)")
+    )
     daemon.start()
     own = int(Path(f"/proc/{daemon.pid}/oom_score_adj").read_text())
     assert f"score {min(own + 500, 1000)}\n" in daemon.apply("app").log()

@@ -64,10 +64,10 @@ def test_a_change_recovers_from_an_expired_credential(daemon, signalbox, push, c
 
     signalbox(*suggested(shown, "change retry"), "--follow", status=4)
     assert "no failed or stopped run" in signalbox("change", "retry", "latest", status=1)
-    signalbox("change", "confirm", "latest", "--yes", "--follow")
+    signalbox("change", "confirm", daemon.latest(), "--yes", "--follow")
 
     held.expect("Needs Confirmation")
-    signalbox("change", "confirm", "latest", "--yes")
+    signalbox("change", "confirm", daemon.latest(), "--yes")
     assert "3 Applied" in signalbox("change", "show", "latest", "--follow")
 
 

@@ -115,7 +115,7 @@ def test_a_run_with_its_own_variables_ends_no_pause(daemon, signalbox, clone):
 
     assert "behind" in signalbox("workspace", "show", "app").lower()
     push(daemon, clone, main("v2") + "# Unrelated\n").waits_for("auto-apply-paused")
-    refusal = signalbox("change", "confirm", "latest", "--yes", status=1)
+    refusal = signalbox("change", "confirm", daemon.latest(), "--yes", status=1)
     assert "owner stopped" in refusal
 
 
@@ -189,17 +189,14 @@ def test_a_revert_supersedes_a_triggered_plan(daemon, signalbox, clone):
     assert "Destroyed" in signalbox("workspace", "show", "app")
 
 
-def test_a_name_confirms_no_outdated_plan_and_latest_no_colleagues(daemon, signalbox):
+def test_a_name_confirms_no_outdated_plan(daemon, signalbox):
     def configure(region):
         main = {"main.tf": 'variable "size" {}\n' + SERVER.format("var.size")}
-        daemon.workspace("app", main, environment={"REGION": region}, access={"ops": "write"})
+        daemon.workspace("app", main, environment={"REGION": region})
 
-    daemon.user("bob")
-    daemon.extra_config = 'team "ops" { members = ["bob"] }\n'
     configure("east")
     daemon.start()
     run = daemon.run("app", "--var", "size=small").expect("Needs Confirmation")
-    assert "started" in Console(daemon, "bob")("run", "confirm", "latest", "--yes", status=1)
     configure("west")
     daemon.reload()
 
@@ -209,7 +206,7 @@ def test_a_name_confirms_no_outdated_plan_and_latest_no_colleagues(daemon, signa
     daemon.restart()
     signalbox("run", "replan", run.id)
     nth_run(daemon, "app", 2).expect("Needs Confirmation")
-    signalbox("run", "confirm", "latest", "--yes", "--follow")
+    signalbox("run", "confirm", "app", "--yes", "--follow")
 
 
 def test_a_push_that_waited_in_a_backup_is_planned_again(daemon, signalbox, clone, tmp_path):

@@ -224,8 +224,8 @@ def test_a_pull_request_names_its_triggered_runs_and_their_destruction_waits(dae
     await_status(repository, merged, "pending", "signalbox/db (apply)", "1 to destroy")
     assert daemon.outputs("db") == {"database": "10.0"}
 
-    assert "add --include db" in signalbox("change", "confirm", "latest", "--yes", status=1)
-    signalbox("change", "confirm", "latest", "--yes", "--include", "db", "--follow")
+    assert "add --include db" in signalbox("change", "confirm", daemon.latest(), "--yes", status=1)
+    signalbox("change", "confirm", daemon.latest(), "--yes", "--include", "db", "--follow")
     assert daemon.outputs("db") == {"database": "10.1"}
     comment = await_comment(repository.comments, number, "Applied: 1 to add, 0 to change, 1 to destroy")
     assert "terraform_data.database" in comment.partition("After the merge")[2]

@@ -307,7 +307,9 @@ def test_an_api_token_from_a_sign_on_needs_a_recent_one(daemon, sign_in):
     assert works(daemon, token)
     daemon.stop()
     expired = "json_set(data, '$.expires-at', '2001-01-01T00:00:00Z')"
-    daemon.sqlite(f"UPDATE objects SET data = {expired} WHERE name = 'new@example.com' AND data LIKE '%groups%'")
+    daemon.sqlite(
+        f"UPDATE objects SET data = {expired} WHERE name = 'new@example.com' AND data LIKE '%groups%'"
+    )
     daemon.serve()
 
     assert not works(daemon, token)

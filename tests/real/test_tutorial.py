@@ -58,7 +58,9 @@ class Reader:
                 output = self.run(re.sub(CHANGE, lambda found: self.secrets[found[0]], line))
                 assert re.search(pattern(expected), output), f"{line}\n{output}"
                 for kind in (SECRET, CHANGE):
-                    self.secrets.update(zip(re.findall(kind, expected), re.findall(kind, output), strict=False))
+                    self.secrets.update(
+                        zip(re.findall(kind, expected), re.findall(kind, output), strict=False)
+                    )
 
     def diff(self, block: str) -> None:
         lines, config = self.own(block).splitlines(), self.directory / "signalbox.hcl"

@@ -212,7 +212,7 @@ def test_an_undo_names_later_changes_and_what_it_creates_again(daemon, signalbox
     undo = nth_run(daemon, "app", 4).expect("Needs Confirmation")
     assert "also undoes" in undo.text()
     assert "creates 1 resource again, and does not restore any data" in undo.text()
-    assert "no plan is selected" in signalbox("change", "confirm", "latest", "--yes", status=1)
+    assert "no plan is selected" in signalbox("change", "confirm", daemon.latest(), "--yes", status=1)
     undo.confirm().ends("Applied")
     assert "already has its earlier code" in signalbox("run", "undo", bad.id, status=1)
     # An undo can be undone.
@@ -244,11 +244,11 @@ def test_a_trigger_plans_the_restored_code_with_the_restored_outputs(daemon, sig
     signalbox("run", "start", "*", "--auto-apply", "--follow")
 
     signalbox("change", "undo", "latest", "--follow", status=4)
-    signalbox("change", "confirm", "latest", "--yes", "--follow")
+    signalbox("change", "confirm", daemon.latest(), "--yes", "--follow")
     signalbox("change", "show", "latest", "--follow", status=4)
 
     assert inputs(daemon, "app") == ["app-v1 in net-v2"]
-    signalbox("change", "confirm", "latest", "--yes", "--follow")
+    signalbox("change", "confirm", daemon.latest(), "--yes", "--follow")
     assert inputs(daemon, "app") == ["app-v1 in net-v1"]
 
 

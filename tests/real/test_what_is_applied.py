@@ -117,13 +117,13 @@ def test_latest_is_not_applied_unseen_and_an_undo_is_undone_only_by_its_id(daemo
     (source / "main.tf").write_text(SIZED.replace("small", "bad"))
     daemon.cli("run", "start", "*", "--follow", status=4)
     run = nth_run(daemon, "app", 2)
-    change = daemon.json("change", "show", "latest")["id"]
+    change = daemon.latest()
     assert change in daemon.cli("change", "confirm", "latest", "--yes", status=1).stderr
     assert run.id in daemon.cli("run", "confirm", "latest", "--yes", status=1).stderr
     daemon.cli("change", "confirm", change, "--yes", "--follow")
 
     daemon.cli("change", "undo", "latest", "--follow", status=4)
-    undo = daemon.json("change", "show", "latest")["id"]
+    undo = daemon.latest()
     daemon.cli("change", "confirm", undo, "--include", "app", "--yes", "--follow")
     assert undo in daemon.cli("change", "undo", "latest", status=1).stderr
     assert "itself an undo" in daemon.cli("run", "undo", "app", status=1).stderr

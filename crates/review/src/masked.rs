@@ -1,7 +1,7 @@
 //! Keeps changes of secrets visible in a masked plan.
 //!
-//! Masking overwrites each byte of a secret with `*`, and a secret number with `null`. Two different secrets of the
-//! same length would then look unchanged.
+//! Masking overwrites each byte of a secret with `*`, and a secret number with `null` or a shorter string. Two different
+//! secrets of the same length would then look unchanged.
 
 use std::collections::HashMap;
 use std::io::{self, BufRead, BufReader, Read};
@@ -118,7 +118,8 @@ impl<R: Read> MaskedPlan<R> {
     }
 
     fn number(&mut self) -> io::Result<String> {
-        let secret = self.take_while(|original, masked| original != masked && b"nul ".contains(&masked))?;
+        let secret =
+            self.take_while(|original, masked| original != masked && b"nul \"*".contains(&masked))?;
         Ok(match self.is_for_diff {
             true => format!("\"{STARS}({})\"", self.ordinal(STARS.len(), secret)),
             false => format!("\"{MASKED_NUMBER}{})\"", self.ordinal(0, secret)),

@@ -32,7 +32,7 @@ async fn download_entries_survive_crash_and_restore() {
         ["config.load", "POST /api/v2/runs"]
     );
     fails(&world, "operator", "audit", 1, "owner");
-    assert!(world.cli("reader").args(["state", "pull", "net"]).output().unwrap().status.success());
+    assert!(world.cli("planner").args(["state", "pull", "net"]).output().unwrap().status.success());
     assert!(ok(&world, "output net key").contains("hunter3"));
     world.kill_daemon();
     world.start_daemon();
@@ -41,7 +41,7 @@ async fn download_entries_survive_crash_and_restore() {
     assert_eq!(
         Value::from_iter(downloads.iter().map(summary)),
         json!([
-            ["reader", "GET /api/v2/state-versions/{state_version}/download", "net"],
+            ["planner", "GET /api/v2/state-versions/{state_version}/download", "net"],
             ["owner", "GET /api/v2/state-version-outputs/{state_version_output}", "net"],
             ["system:config-file", "config.load", null],
         ])

@@ -69,18 +69,17 @@ app.with(&format!("variables = {{ name = {name:?} }}\nsensitive_variables = {{ k
             .unwrap();
         assert!(results[0].error.as_ref().unwrap().contains(why), "{results:?}");
     }
-    fails(&world, "operator", "change confirm latest", 2, "--yes");
-    fails(&world, "operator", "change confirm latest --yes --include db-*", 2, "matches no workspace");
+    fails(&world, "operator", "change confirm NEWEST", 2, "--yes");
+    fails(&world, "operator", "change confirm NEWEST --yes --include db-*", 2, "matches no workspace");
 
     world.kill_daemon();
     world.start_daemon();
-    let logs = ok(
-        &world,
-        &format!("change confirm {id} --shown {} --follow --logs", shown["shown"].as_str().unwrap()),
-    );
+    let confirm = format!("change confirm {id} --shown {} --follow --logs", shown["shown"].as_str().unwrap());
+    let (status, logs, _) = piped(&world, "owner", &confirm, "");
+    assert_eq!(status, 4, "a plan is left out");
     assert!(logs.contains("app-a | Apply complete!") && logs.contains("app-b | Apply complete!"), "{logs}");
     assert_eq!(states(&world), json!(["Applied", "Applied", "Needs Confirmation"]));
-    ok(&world, "change confirm latest --yes --include app-c --include *-c --follow");
+    ok(&world, "change confirm NEWEST --yes --include app-c --include *-c --follow");
     assert_eq!(
         ok(&world, "audit")
             .lines()
@@ -101,7 +100,7 @@ async fn bulk_confirm_skips_unreviewed_plan() {
     );
     ok(&world, "workspace unlock b");
     fails(&world, "owner", "change show latest --follow", 4, "b: Needs Confirmation");
-    fails(&world, "owner", &confirm, 0, "b: left out, because it was not shown");
+    fails(&world, "owner", &confirm, 4, "b: left out, because it was not shown");
     fails(&world, "owner", &confirm, 1, "nothing was confirmed");
     ok(&world, "change discard latest --yes");
     fails(&world, "owner", "change show latest --follow", 3, "b: Discarded");
@@ -115,9 +114,12 @@ async fn bulk_confirm_names_missing_approvals() {
     let setup = Setup::new().workspace("a", terraform::SIMPLE).workspace("b", terraform::SIMPLE);
     let world = setup.block(r#"approval "two" { workspaces = ["b"] }"#).start();
     fails(&world, "owner", "run start * --follow", 4, "b: Needs Approval");
-    let (status, text, _) = piped(&world, "owner", "change confirm latest --yes --follow", "");
+    let (status, text, _) = piped(&world, "owner", "change confirm NEWEST --yes --follow", "");
     let line = |name| text.lines().find(|line| line.starts_with(name)).unwrap();
-    assert!(line("a: run-").ends_with(" confirmed") && line("b: run-").contains("0 of 1 approval"), "{text}");
+    assert!(
+        line("a: run-").ends_with(" confirmed") && line("b: run-").contains("1 of 2 approvals"),
+        "{text}"
+    );
     assert_eq!((status, states(&world)), (4, json!(["Applied", "Needs Confirmation"])));
 }
 
@@ -137,7 +139,7 @@ async fn change_respects_ordering_policies_and_visibility() {
     );
     fails(&world, "stranger", "change list", 0, "no changes");
 
-    ok(&world, "change confirm latest --yes");
+    ok(&world, "change confirm NEWEST --yes");
     fails(&world, "owner", "change show latest --follow", 4, "app: Policy Override");
     let client = world.client("owner");
     let id = client.list_changes(1, 1).await.unwrap().changes.remove(0).id;

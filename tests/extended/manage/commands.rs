@@ -63,7 +63,7 @@ async fn variable_set_secret_from_stdin_reaches_run() {
     // The configuration does not declare the variable sensitive, so the state does not mark it.
     let diff = ok(&world, "state diff net");
     assert!(diff.contains("+ terraform_data.thing") && !diff.contains("hunter2"), "{diff}");
-    assert!(ok(&world, "state diff net --show-unmarked").contains("hunter2"));
+    assert!(!ok(&world, "state diff net --show-unmarked").contains("hunter2"));
 
     fails(&world, "reader", "variable-set detach shared -w net", 1, "error");
     assert_eq!(json_of(&world, "variable-set detach shared -w net")["workspaces"], json!([]));

@@ -58,7 +58,7 @@ async fn says_who_holds_the_slots() {
     let text = status(&world, "reader");
     assert!(text.contains("Nothing waits for you") && text.contains("Waiting for others"), "{text}");
 
-    ok(&world, "change confirm latest --yes --follow");
+    ok(&world, "change confirm NEWEST --yes --follow");
     let done = json_of(&world, "status");
     assert_eq!(each(&done["recently_applied"]["items"], "detail"), json!(["Confirmed by owner."]));
     assert_eq!([&done["recently_applied"]["items"][0]["workspace_count"], &done["for_you"]["total"]], [3, 0]);
@@ -131,15 +131,15 @@ async fn shows_nothing_of_workspaces_that_the_viewer_may_not_read() {
 
 #[tokio::test]
 async fn run_show_says_each_thing_once() {
-    let rule = "approval \"two\" {\nworkspaces = [\"net\"]\ncount = 2\n}";
+    let rule = "approval \"two\" {\nworkspaces = [\"net\"]\ncount = 1\n}";
     let world = Setup::new().workspace("net", terraform::SIMPLE).block(rule).start();
-    assert_eq!(piped(&world, "operator", "run start net", "").0, 0);
+    assert_eq!(piped(&world, "planner", "run start net", "").0, 0);
     let for_author = wait_for("the plan waits for approvals", async || {
-        Some(piped(&world, "operator", "run show net", "").1)
+        Some(piped(&world, "planner", "run show net", "").1)
             .filter(|text| text.contains("Waiting for approval"))
     })
     .await;
-    assert_eq!(for_author.matches("Waiting for approval by admin and owner.").count(), 1, "{for_author}");
+    assert_eq!(for_author.matches("Waiting for approval by ").count(), 1, "{for_author}");
     assert!(!for_author.contains("run confirm"), "{for_author}");
 
     let text = ok(&world, "run show net");

@@ -21,8 +21,13 @@ use serde_json::Value;
 
 use crate::support::World;
 
-/// Runs a command whose arguments are separated by spaces. Returns its exit status, stdout and stderr.
+/// Runs a command whose arguments are separated by spaces. Returns its exit status, stdout and stderr. `NEWEST` stands for the ID of
+/// the newest change.
 fn piped(world: &World, user: &str, arguments: &str, stdin: &str) -> (i32, String, String) {
+    if arguments.contains("NEWEST") {
+        let newest = json_of(world, "change show latest");
+        return piped(world, user, &arguments.replace("NEWEST", newest["id"].as_str().unwrap()), stdin);
+    }
     let mut command = world.cli(user);
     command.args(arguments.split(' ')).current_dir(world.path());
     let mut child =

@@ -151,7 +151,8 @@ async fn filters_lists_diffs_states_and_retries_runs() {
         "{NET}/state/{}/download",
         json_of(&world, "state history net")["states"][0]["id"].as_str().unwrap()
     );
-    assert_eq!(reader.get(&download).await.1, ok(&world, "state pull net"));
+    assert_eq!(reader.get(&download).await.0, 404);
+    assert_eq!(owner.get(&download).await.1, ok(&world, "state pull net"));
     assert_eq!(Visitor::sign_in(&world, "stranger").await.get(&download).await.0, 404);
     assert_eq!(owner.get(&download.replace(NET, APP)).await.0, 404);
 

@@ -20,7 +20,7 @@ async fn frozen_change() -> World {
     world.workspace("c").await;
     ok(&world, "freeze start * --reason incident");
     assert_eq!(piped(&world, "owner", "run start * --follow", "").0, 4);
-    ok(&world, "change confirm latest --only a --yes");
+    ok(&world, "change confirm NEWEST --only a --yes");
     world
 }
 
@@ -40,7 +40,7 @@ async fn confirmed_plan_in_freeze_asks_for_nothing() {
     );
     assert!(!text.contains("run confirm") && text.contains("owner confirmed the plan"), "{text}");
     assert!(each(&run["events"], "action").as_array().unwrap().contains(&json!("approved")));
-    fails(&world, "operator", "change confirm latest --only a --yes", 1, "confirmed already");
+    fails(&world, "operator", "change confirm NEWEST --only a --yes", 1, "confirmed already");
 
     let html = page(&world, "operator", &format!("workspaces/a/runs/{}", run["id"].as_str().unwrap())).await;
     assert!(html.contains("Confirmed, frozen") && !html.contains("/apply\""), "{html}");
@@ -93,7 +93,7 @@ async fn confirmations_cover_only_warnings_that_were_shown() {
         .start();
     world.workspace("net").await;
     piped(&world, "owner", "run start ne* --follow", "");
-    fails(&world, "owner", "change confirm latest --yes", 1, "add --include net");
+    fails(&world, "owner", "change confirm NEWEST --yes", 1, "add --include net");
     let run =
         world.client("owner").run(json_of(&world, "run show net")["id"].as_str().unwrap()).await.unwrap();
 
@@ -224,6 +224,6 @@ async fn followed_confirmation_names_the_runs_that_it_leaves_out() {
     let world = Setup::new().workspace("a", terraform::SIMPLE).workspace("b", "invalid").start();
     world.workspace("b").await;
     assert_eq!(piped(&world, "owner", "run start * --follow", "").0, 1);
-    let (status, _, notes) = piped(&world, "owner", "change confirm latest --yes --follow", "");
+    let (status, _, notes) = piped(&world, "owner", "change confirm NEWEST --yes --follow", "");
     assert!(status == 0 && notes.contains("this result leaves out 1 other run;"), "{notes}");
 }

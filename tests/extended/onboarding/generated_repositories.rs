@@ -51,9 +51,8 @@ fn listed_and_created(account: &Account) -> [BTreeSet<String>; 2] {
     // A run would contact the generated backend.
     let config = account.infra().join("signalbox.hcl");
     let text = fs::read_to_string(&config).unwrap();
-    assert!(text.contains("push      = true") || !text.contains("push"), "{text}");
-    fs::write(&config, text.replace("push      = true", "push = false").replace("supersede = true", ""))
-        .unwrap();
+    assert!(text.contains("push = true") || !text.contains("push"), "{text}");
+    fs::write(&config, text.replace("push = true", "push = false")).unwrap();
     let _daemon = Daemon::start(&config, account.home.path());
     let all = json("--json workspace list");
     [

@@ -173,6 +173,10 @@ class Daemon(Account):
     def apply(self, workspace, *options):
         return self.run(workspace, "--auto-apply", *options).expect("Applied")
 
+    def latest(self) -> str:
+        """The ID of the newest change."""
+        return str(self.json("change", "show", "latest")["id"])
+
     def outputs(self, workspace):
         return {name: output["value"] for name, output in self.json("output", workspace).items()}
 

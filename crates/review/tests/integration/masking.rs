@@ -109,7 +109,7 @@ fn check(name: &str, planted: Index, picks: &[(Index, bool, Source)]) {
         credentials.iter().all(|one| !own_words.contains(one) || passwords.contains(one)),
         "{credentials:?}"
     );
-    let hidden = Vec::from_iter(credentials.iter().chain(secrets.iter().filter(|secret| secret.len() >= 6)));
+    let hidden = Vec::from_iter(credentials.iter().chain(&secrets));
     let edits = grouped([diff]);
     let ours = shown(&edits, 0);
     for (key, printed) in of_plan_text(&text) {

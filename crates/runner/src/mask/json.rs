@@ -153,6 +153,8 @@ pub(super) fn mask(json: &mut [u8], finders: &Finders<'_>) -> bool {
                 let source = &mut json[start..at];
                 let stand_in =
                     [&b"null"[..], br#""*""#, br#""""#].into_iter().find(|one| one.len() <= source.len());
+                // A short number elsewhere is one of Terraform's own, such as a schema's version.
+                let stand_in = stand_in.filter(|_| part == Part::Value || source.len() >= 6);
                 if let Some(stand_in) = stand_in.filter(|_| !finders.find(part, source).is_empty()) {
                     let (start, padding) = source.split_at_mut(stand_in.len());
                     start.copy_from_slice(stand_in);
