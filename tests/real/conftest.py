@@ -61,10 +61,11 @@ def engine(request, tmp_path):
 
 
 @pytest.fixture
-def scratch():
+def scratch(daemon):
     """A directory that both the test and its runs can write to."""
     # A run that the test has not waited for may still be writing to it.
     with tempfile.TemporaryDirectory(prefix="signalbox-real-", ignore_cleanup_errors=True) as directory:
+        daemon.server["writable_paths"] = [directory]
         yield Path(directory)
 
 

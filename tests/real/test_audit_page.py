@@ -28,7 +28,8 @@ def test_entries_are_sentences_that_filters_and_words_find(daemon):
     daemon.start()
     started = daemon.cli("--json", "run", "start", "prod", "--message", "Release 1.1", token="ada")
     run = Run(daemon, json.loads(started.stdout)["id"]).expect("Needs Confirmation")
-    daemon.cli("run", "confirm", run.id, "--yes", token="bob")
+    for user in ("ada", "bob"):
+        daemon.cli("run", "confirm", run.id, "--yes", token=user)
     run.ends("Applied")
     unnamed = daemon.run("dev").expect("Needs Confirmation").confirm().ends("Applied")
     daemon.cli("state", "pull", "prod", token="ada")
@@ -45,9 +46,12 @@ def test_entries_are_sentences_that_filters_and_words_find(daemon):
     spare = daemon.api("organizations/acme/workspaces/spare")["data"]["id"]
     call(daemon, daemon.token, f"workspaces/{spare}/vars", {"attributes": secret})
 
-    approvals = [f"owner confirmed {unnamed.id} in dev", "bob approved Release 1.1 in prod"]
+    approvals = [
+        f"owner confirmed {unnamed.id} in dev",
+        *(f"{user} approved Release 1.1 in prod" for user in ("bob", "ada")),
+    ]
     assert sentences(daemon, "q=approve") == sentences(daemon, "topic=approvals") == approvals
-    assert sentences(daemon, "user=ada") == ["ada queued Release 1.1 in prod"]
+    assert sentences(daemon, "user=ada") == [approvals[2], "ada queued Release 1.1 in prod"]
     assert sentences(daemon, "user=ada&reads=on")[0] == "ada downloaded the state of prod"
     assert sentences(daemon, "workspace=spare") == [
         "owner created the sensitive variable db_password of spare",
@@ -56,7 +60,7 @@ def test_entries_are_sentences_that_filters_and_words_find(daemon):
     assert sentences(daemon, "topic=freezes") == ["A token of the team ci locked dev: “moving”"]
     assert sentences(daemon)[0] == "owner signed in"
     assert sentences(daemon, "to=2020-01-01") == sentences(daemon, "from=2999-01-01") == []
-    assert sentences(daemon, "from=2020-01-01&to=2999-01-01&user=bob") == approvals[1:]
+    assert sentences(daemon, "from=2020-01-01&to=2999-01-01&user=bob") == approvals[1:2]
     for query in ("from=yesterday", "topic=nothing", "to=9999-12-31"):
         with pytest.raises(HTTPError, match="400"):
             page(daemon, f"audit?{query}")

@@ -289,6 +289,8 @@ def test_a_plan_that_the_comment_could_not_show_is_not_confirmed(team):
 def test_comments_point_from_merge_to_merge(team):
     # No poll sees this pull request while it is open.
     team.daemon.stop()
+    config = team.daemon.config
+    config.write_text(config.read_text().replace("push = true", "push = true\nsupersede = false"))
     hotfix, _ = team.forge.open("hotfix", {"envs/staging/fragile.tf": team.fragile()})
     merged = team.forge.merge(hotfix, "squash")
     team.daemon.serve()

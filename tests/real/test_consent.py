@@ -282,7 +282,8 @@ def test_removing_a_rule_applies_only_what_others_approved(daemon, signalbox):
     daemon.start()
     alone, approved = (daemon.run(name).waits_for("needs-approval") for name in ("alone", "approved"))
     alone.confirm()
-    daemon.cli("run", "confirm", approved.id, "--yes", token="bob")
+    for user in ("ada", "bob"):
+        daemon.cli("run", "confirm", approved.id, "--yes", token=user)
 
     daemon.extra_config = team
     preview = daemon.preview()
@@ -307,7 +308,7 @@ def test_bulk_confirmation_leaves_out_the_first_plans_after_init(daemon, signalb
     assert "also needs --include WORKSPACE" in shown
     confirm = suggested(shown, "change confirm")
     assert "add --include app" in signalbox(*confirm, status=1)
-    assert "add --include db" in signalbox(*confirm, "--include", "app", "--follow")
+    assert "add --include db" in signalbox(*confirm, "--include", "app", "--follow", status=4)
     states = {run["workspace"]: run["state"] for run in daemon.json("run", "list")["runs"]}
     assert states == {"app": "Applied", "db": "Needs Confirmation"}
 

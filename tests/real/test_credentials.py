@@ -61,7 +61,8 @@ def test_weaker_environment_withholds_variables_and_files(daemon, tmp_path):
     daemon.env |= {"CLOUD_KEY": "key-of-the-daemon", "CLOUD_TOKEN_FILE": str(volume / "token")}
     daemon.server["pass_env"] = ["CLOUD_*"]
     probe = hook("before_plan", f'echo "got [$CLOUD_KEY] [$(cat {volume}/..data/token)]"')
-    probe += hook("before_init", "echo EXPORTED=1 >$SIGNALBOX_ENV") + hook("after_init", "test $EXPORTED")
+    probe += hook("before_init", "echo EXPORTED=1 >$SIGNALBOX_ENV", pull_requests=True)
+    probe += hook("after_init", "test $EXPORTED")
     daemon.extra_config += f"workspace_defaults {{\n{probe}}}\n"
     with closing(GitHub(tmp_path / "forge")) as forge:
         forge.clone.push({"main.tf": ""})
@@ -113,7 +114,9 @@ def pull_request_plans(daemon, tmp_path, workspaces, prepare=lambda: None):
 @pytest.mark.parametrize("on_agent", [False, True])
 def test_hooks_cannot_override_the_weaker_environment(daemon, tmp_path, on_agent):
     names = ["ROLE", "REMOVED", "REMOVED_SECRET", "CLOUD_KEY", "AWS_ACCESS_KEY_ID", "no_proxy", "OTHER"]
-    hooks = hook("before_init", "".join(f"echo {name}=hook >>$SIGNALBOX_ENV\n" for name in names))
+    hooks = hook(
+        "before_init", "".join(f"echo {name}=hook >>$SIGNALBOX_ENV\n" for name in names), pull_requests=True
+    )
     hooks += hook("after_init", "echo signed in", pull_requests=False)
     hooks += hook("before_plan", "echo got " + ",".join(f"${name}" for name in names))
     daemon.extra_config += f"workspace_defaults {{\n{hooks}}}\n"

@@ -10,7 +10,10 @@ import trustme
 from harness.kubernetes import CORE, JOBS, MANIFESTS, NAMESPACE, Cluster, Node
 from harness.util import TIMEOUT_SECONDS, execute, wait_for
 
-TEMPLATE = (MANIFESTS / "pod-template.yaml").read_text()
+# The tests meet their runs in /tmp.
+TEMPLATE = (
+    (MANIFESTS / "pod-template.yaml").read_text().replace("- args:", "- args:\n    - --writable-path=/tmp")
+)
 # The second resource records each apply, and then waits for the test.
 GATED = """
 variable "scratch" {}

@@ -8,10 +8,12 @@ import pytest
 
 from harness.git import local_repository
 from harness.people import Token, call, session, works
+from harness.util import write_files
 from harness.workflow import monorepo, nth_run, root, run_of, watch
 
 SIZED = 'variable "size" { default = "small" }\nresource "terraform_data" "a" { input = var.size }\n'
 FREEZE = 'freeze "launch" {\nworkspaces = ["prod*"]\nfrom = "2020-01-01"\nuntil = "2100-01-01"\n}\n'
+CLOUD = 'terraform {\ncloud {\nhostname = "%s"\norganization = "acme"\nworkspaces { name = "prod" }\n}\n}\n'
 RULE = 'approval "prod" { workspaces = ["prod*"] }\n'
 
 
@@ -142,3 +144,12 @@ def test_a_restore_holds_tokens_until_an_owner_resumes_them(daemon, tmp_path):
     daemon.cli("token", "revoke", stolen.id)
     daemon.cli("token", "resume", "--yes")
     assert [works(daemon, token) for token in (stolen, kept, browser)] == [False, True, False]
+
+
+def test_terraform_is_told_of_the_rule_and_leaves_no_lock(daemon, ruled, terraform, tmp_path):
+    local = write_files(tmp_path / "local", {"main.tf": SIZED, "cloud.tf": CLOUD % daemon.host})
+    terraform.terraformrc(daemon.cli("login-config").stdout)
+    terraform(local, "init")
+    refusal = terraform(local, "taint", "terraform_data.a", status=1).stderr
+    assert "an approval rule covers this state" in " ".join(refusal.replace("│", "").split())
+    assert not daemon.is_locked("prod")

@@ -35,7 +35,7 @@ def test_a_failed_smoke_test_reaches_the_exit_status_and_the_notification(daemon
 def test_drift_reaches_the_default_notification(daemon, receiver, scratch):
     url, received = receiver
     main = f'resource "local_file" "a" {{\nfilename = "{scratch}/a"\ncontent = "x"\n}}\n'
-    daemon.workspace("app", {"main.tf": main}, blocks=notification(url), environment={"SCRATCH": scratch})
+    daemon.workspace("app", {"main.tf": main}, blocks=notification(url))
     daemon.start()
     daemon.apply("app")
     (scratch / "a").unlink()
@@ -59,9 +59,7 @@ def test_a_confirmation_that_leaves_a_plan_out_does_not_succeed(daemon):
 def test_a_log_keeps_its_start_and_its_end_and_the_apply_goes_on(daemon, scratch):
     flood = f"echo first; yes {'x' * 200} | head -c 300M; echo; echo last; touch {scratch}/full"
     wait = f"; until test -e {scratch}/go; do sleep 0.05; done"
-    daemon.workspace(
-        "app", {"main.tf": SIZED}, blocks=hook("before_apply", flood + wait), environment={"SCRATCH": scratch}
-    )
+    daemon.workspace("app", {"main.tf": SIZED}, blocks=hook("before_apply", flood + wait))
     daemon.start()
     run = daemon.run("app", "--auto-apply")
     wait_for("the output", (scratch / "full").exists)

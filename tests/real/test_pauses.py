@@ -26,8 +26,8 @@ def push(daemon, tmp_path):
     clone = local_repository(tmp_path)
     clone.push({"envs/app/main.tf": server("small"), "envs/app/db.tf": DATABASE})
 
-    def start(**settings):
-        watch(daemon, "app", clone.url, "push = true", **settings)
+    def start(vcs="push = true", **settings):
+        watch(daemon, "app", clone.url, vcs, **settings)
         daemon.start()
         daemon.cli("vcs", "sync")
         daemon.apply("app")
@@ -100,7 +100,7 @@ def test_discarding_a_replaced_change_ends_the_consent_to_its_replacement(daemon
 
 
 def test_yes_does_not_confirm_a_reverted_plan_by_its_workspace(daemon, signalbox, push):
-    push = push()
+    push = push("push = true\nsupersede = false")
     destruction = push(db="").expect("Needs Confirmation")
     push(db=DATABASE)
 

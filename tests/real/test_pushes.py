@@ -119,8 +119,8 @@ def await_event(run, text):
 
 
 def test_outdated_plans_are_marked_or_superseded(daemon, clone):
-    watch(daemon, "prod", clone.url, PUSH)
-    watch(daemon, "staging", clone.url, PUSH + "\nsupersede = true")
+    watch(daemon, "prod", clone.url, PUSH + "\nsupersede = false")
+    watch(daemon, "staging", clone.url, PUSH)
     start(daemon)
     old = clone.push({"modules/app/main.tf": MODULE + "# A change.\n"})
     daemon.cli("vcs", "sync")

@@ -81,7 +81,7 @@ def test_a_copy_of_a_generated_password_is_hidden_in_a_followed_log_and_in_outpu
     """
     wait = f"touch {scratch}/applied; until test -e {scratch}/go; do sleep 0.05; done"
     hook = f'hook "wait" {{\nwhen = "after_apply"\ncommand = "{wait}"\n}}\n'
-    daemon.workspace("app", {"main.tf": main}, blocks=hook, environment={"SCRATCH": scratch})
+    daemon.workspace("app", {"main.tf": main}, blocks=hook)
     daemon.start()
     run = daemon.run("app", "--auto-apply")
     wait_for("the hook", (scratch / "applied").exists)

@@ -340,7 +340,7 @@ def fix_staging(team: Team) -> None:
 
 def revert(team: Team) -> None:
     before = team.state("prod-app")
-    shown = team.ship(RELEASE, app("1.1", health="crashing"), status=4)
+    shown = team.ship(RELEASE, app("1.1", health="crashing"), status=1)
     assert "Push a fix" in shown
     team.await_status(RELEASE, "staging-app", "failure", "an after_apply hook failed")
     team.await_status(RELEASE, "prod-app", "pending", "an upstream after_apply hook failed")

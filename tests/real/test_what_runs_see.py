@@ -304,3 +304,14 @@ def test_a_kernel_that_cannot_isolate_is_refused(daemon):
     daemon.server["isolation"] = "off"
     daemon.start()
     daemon.apply("app")
+
+
+def test_a_state_in_a_temporary_directory_is_refused(daemon, in_tmp):
+    backend = f'terraform {{\nbackend "local" {{ path = "{in_tmp}/app.tfstate" }}\n}}\n'
+    daemon.workspace("app", {"main.tf": backend + 'resource "terraform_data" "a" {}\n'})
+    daemon.start()
+    assert "writable_paths" in daemon.run("app", "--auto-apply").expect("Plan Errored").show()["error"]
+    daemon.server["writable_paths"] = [in_tmp]
+    daemon.restart()
+    daemon.apply("app")
+    assert "terraform_data" in (in_tmp / "app.tfstate").read_text()

@@ -65,6 +65,7 @@ pub use run_dir::{RunDir, open_file, sealed_files};
 pub use secrets::Secrets;
 pub use stage_settings::StageSettings;
 pub use state_files::{BACKEND_RECORD, ERRORED_STATE, REGULAR_STATE, local_states};
+pub use temporary::is_temporary;
 pub use terraform::{
     Program, Programs, Terraform, install_command, look_up as find_program, programs_of, toolchain,
 };

@@ -23,6 +23,7 @@ class Machine(Account):
         self.env |= {"SIGNALBOX_ADDRESS": daemon.url, "SIGNALBOX_AGENT_TOKEN": TOKEN}
         self.network_host, self.process = network_host, None
         self.prefix = [*network_host.prefix]
+        self._server = daemon.server
         digest = hashlib.sha256(TOKEN.encode()).hexdigest()
         pool = f'agent_pool "private" {{ token_sha256 = "{digest}" }}\n'
         if pool not in daemon.extra_config:
@@ -38,6 +39,7 @@ class Machine(Account):
     def start(self, name, *options):
         """Starts an agent on the disk as it is."""
         command = ["signalbox", "agent", "--name", name, "--data-dir", self.data_dir, *options]
+        command += [f"--writable-path={path}" for path in self._server.get("writable_paths", [])]
         self.process = subprocess.Popen([*self.prefix, *command], env=self.env, stdin=subprocess.DEVNULL)
 
     def close(self):

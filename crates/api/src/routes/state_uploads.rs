@@ -42,6 +42,9 @@ async fn create(
 ) -> Result<Created<One<StateVersionAttributes>>> {
     let NewStateVersion { state, md5, serial, lineage, force } = request.body.0;
     let Reader { api, user } = &on.reader;
+    if user.is_terraform {
+        api.engine().admit_state_of_terraform(user.principal(), &on.workspace).await?;
+    }
     let Some(state) = state.filter(|state| !state.is_empty()) else {
         let announcement = StateUploadRequest { serial, lineage, md5, force };
         let upload = api.engine().begin_state_upload(user.principal(), on.workspace.id, announcement).await?;

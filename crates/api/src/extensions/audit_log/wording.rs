@@ -137,6 +137,7 @@ const ACTIONS: &[(&str, AuditTopic, &str)] = &[
     ("oidc.sign-in", Access, "signed in with single sign-on"),
     ("oidc.teams", Access, "got their teams from single sign-on[: {team}]"),
     ("state.propose", Access, "asked to replace the state of {block}"),
+    ("state.refuse", Access, "unlocked {block}, after a rule or a freeze had refused Terraform's state"),
     ("oidc.unlink", Access, "unlinked {block} from single sign-on"),
     ("user.remove", Access, "ended the access of {block}"),
     ("user.reuse-name", Access, "gave the name {block} to another person"),
