@@ -115,7 +115,7 @@ def pull_request_plans(daemon, tmp_path, workspaces, prepare=lambda: None):
 def test_hooks_cannot_override_the_weaker_environment(daemon, tmp_path, on_agent):
     names = ["ROLE", "REMOVED", "REMOVED_SECRET", "CLOUD_KEY", "AWS_ACCESS_KEY_ID", "no_proxy", "OTHER"]
     hooks = hook(
-        "before_init", "".join(f"echo {name}=hook >>$SIGNALBOX_ENV\n" for name in names), pull_requests=True
+        "before_init", "".join(f"echo {name}=new >>$SIGNALBOX_ENV\n" for name in names), pull_requests=True
     )
     hooks += hook("after_init", "echo signed in", pull_requests=False)
     hooks += hook("before_plan", "echo got " + ",".join(f"${name}" for name in names))
@@ -141,8 +141,8 @@ def test_hooks_cannot_override_the_weaker_environment(daemon, tmp_path, on_agent
         with pull_request_plans(daemon, tmp_path, workspaces, prepare) as runs:
             strong, weak = (run.finished() and run.log() for run in runs.values())
             ordinary = daemon.run("weak", "--plan-only").expect("No Changes").log()
-    assert "got weak,,,,,,hook" in weak
+    assert "got weak,,,,,,new" in weak
     assert "the exported ROLE is ignored" in weak
     for log in (strong, ordinary):
-        assert "got " + ",".join(["hook"] * len(names)) in log
+        assert "got " + ",".join(["new"] * len(names)) in log
     assert ["signed in" in log for log in (strong, weak, ordinary)] == [False, False, True]

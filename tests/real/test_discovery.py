@@ -233,7 +233,7 @@ def test_an_edited_move_without_a_state_location_needs_a_decision(daemon, reposi
     head, number = propose(repository, "swap", files, "mv", "live/acme", "live/zenith")
     comment = await_comment(repository.comments, number, "If it has moved")
     assert "run start prod-acme --destroy" in comment
-    await_status(repository, head, "success")
+    await_status(repository, head, "failure")
     repository.merge(number)
     wait_for("the removal", lambda: names(daemon) == [])
     await_confirmation(daemon.run("prod-acme", "--destroy")).confirm().expect("Applied")

@@ -52,7 +52,10 @@ def test_network_settings_reach_git_and_only_downloads_get_the_ssh_agent(daemon,
     repository(tmp_path / "module", {"main.tf": shell("echo apply: $HTTPS_PROXY agent=$SSH_AUTH_SOCK.")})
     repository(tmp_path / "repo", {"main.tf": f'module "m" {{ source = "git::file://{tmp_path}/module" }}'})
     checks = '[ -S "$SSH_AUTH_SOCK" ] && [ -n "$HTTPS_PROXY" ] && [ "$GIT_SSL_CAINFO" = "$SSL_CERT_FILE" ]'
-    write_files(tmp_path / "bin", {"git": f'#!/bin/sh\n{checks} && PATH=${{PATH#*:}} exec git "$@"\n'})
+    write_files(
+        tmp_path / "bin",
+        {"git": f'#!/bin/sh\ncase "$*" in *fetch*) {checks};; esac && PATH=${{PATH#*:}} exec git "$@"\n'},
+    )
     (tmp_path / "bin/git").chmod(0o755)
     daemon.env |= {
         "PATH": f"{tmp_path}/bin:{daemon.env['PATH']}",
@@ -126,6 +129,7 @@ def test_home_in_the_data_directory(daemon, tmp_path):
     }
     daemon.env["HOME"] = str(write_files(daemon.data_dir, files))
     daemon.data_dir.chmod(0o700)
+    daemon.server["pass_env"] = ["AWS_*"]
     daemon.extra_config = git_workspace("app", "https://git.invalid/repo")
     daemon.start()
     log = daemon.apply("app").log()

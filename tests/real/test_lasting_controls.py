@@ -122,7 +122,8 @@ def test_a_mistyped_name_is_refused(daemon, block):
     daemon.extra_config = block.replace("prod*", "prdo")
     daemon.config.write_text(daemon.config_text())
     result = daemon.cli("config", "check", daemon.config, status=2)
-    assert "prdo" in result.stderr and "end it with `*`" in result.stderr
+    assert "prdo" in result.stderr
+    assert "end it with `*`" in result.stderr
 
 
 def test_a_restore_holds_tokens_until_an_owner_resumes_them(daemon, tmp_path):
@@ -140,7 +141,8 @@ def test_a_restore_holds_tokens_until_an_owner_resumes_them(daemon, tmp_path):
 
     daemon.cli("token", "resume", "--yes", token="ada", status=1)
     listed = daemon.cli("token", "resume", status=2).stdout
-    assert stolen.id in listed and kept.id in listed
+    assert stolen.id in listed
+    assert kept.id in listed
     daemon.cli("token", "revoke", stolen.id)
     daemon.cli("token", "resume", "--yes")
     assert [works(daemon, token) for token in (stolen, kept, browser)] == [False, True, False]

@@ -39,7 +39,7 @@ def test_drift_reaches_the_default_notification(daemon, receiver, scratch):
     daemon.start()
     daemon.apply("app")
     (scratch / "a").unlink()
-    daemon.cli("drift", "check", "app", "--follow", status=None)
+    daemon.cli("drift", "check", "app", status=None)
     wait_for("the message", lambda: "assessment:drifted" in str(received))
 
 
@@ -68,7 +68,8 @@ def test_a_log_keeps_its_start_and_its_end_and_the_apply_goes_on(daemon, scratch
     (scratch / "go").touch()
 
     log = run.expect("Applied").log()
-    assert 60 * MIB < len(log) < 65 * MIB and "\0" not in log
+    assert 60 * MIB < len(log) < 65 * MIB
+    assert "\0" not in log
     places = [log.index(text) for text in ("\nfirst\n", "the log is too long", "\nlast\n", "Apply complete")]
     assert places == sorted(places)
 
@@ -116,4 +117,5 @@ def test_an_undo_on_a_full_disk_names_the_disk(daemon):
         daemon.cli("run", "start", "*", "--auto-apply", "--follow")
         disk.inject("full")
         result = daemon.cli("change", "undo", "latest", status=1)
-        assert "space" in result.stderr and "earlier code" not in result.stderr
+        assert "space" in result.stderr
+        assert "earlier code" not in result.stderr

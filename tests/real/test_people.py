@@ -15,7 +15,8 @@ from harness.people import Token, api_team, call, session, user_block, works
 from harness.samples import SIMPLE
 from harness.util import wait_for
 
-RULE = 'approval "prod" {\nworkspaces = ["prod"]\nteams = ["ops"]\ncount = 2\n}\n'
+# It needs two approvals, because the author of a directory is unknown.
+RULE = 'approval "prod" {\nworkspaces = ["prod"]\nteams = ["ops"]\n}\n'
 
 
 def staff(daemon, rule="", owners=(), **tokens):

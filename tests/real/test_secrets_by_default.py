@@ -36,7 +36,9 @@ def test_a_reader_downloads_nothing_and_is_not_shown_a_files_value(daemon):
         call(daemon, "rita", f"configuration-versions/{version}/download")
     refused.value.close()
     listed = daemon.cli("variable", "list", "--workspace", "app", token="rita").stdout
-    assert "shown" in listed and "TOKEN" in listed and "from-a-private-file" not in listed
+    assert "shown" in listed
+    assert "TOKEN" in listed
+    assert "from-a-private-file" not in listed
 
 
 def test_a_comparison_of_states_shows_the_region_and_never_the_key(daemon):
@@ -48,9 +50,11 @@ def test_a_comparison_of_states_shows_the_region_and_never_the_key(daemon):
         daemon.apply("app")
 
     shown = daemon.cli("state", "diff", "app", token="rita").stdout
-    assert "eu-west-1" in shown and "us-east-2" in shown
+    assert "eu-west-1" in shown
+    assert "us-east-2" in shown
     shown += daemon.cli("state", "diff", "app", "--show-unmarked", token="rita", status=None).stdout
-    assert "Zq81xKw0pLm3" not in shown and "Hd72nBv5tRc9" not in shown
+    assert "Zq81xKw0pLm3" not in shown
+    assert "Hd72nBv5tRc9" not in shown
 
 
 def test_git_ignores_the_data_directory(daemon):
@@ -59,7 +63,8 @@ def test_git_ignores_the_data_directory(daemon):
     daemon.apply("app")
     execute("git", "init", "--quiet", daemon.directory)
     staged = execute("git", "add", "--all", "--dry-run", cwd=daemon.directory).stdout
-    assert "signalbox.hcl" in staged and "'data/" not in staged
+    assert "signalbox.hcl" in staged
+    assert "'data/" not in staged
 
 
 def test_a_short_secret_is_masked(daemon):
@@ -68,7 +73,8 @@ def test_a_short_secret_is_masked(daemon):
     daemon.start()
     run = daemon.apply("app")
     shown = run.log() + run.text()
-    assert "north" in shown and "k9x2q" not in shown
+    assert "north" in shown
+    assert "k9x2q" not in shown
 
 
 def test_a_copy_of_a_generated_password_is_hidden_in_a_followed_log_and_in_outputs(daemon, scratch):
@@ -90,5 +96,6 @@ def test_a_copy_of_a_generated_password_is_hidden_in_a_followed_log_and_in_outpu
     run.expect("Applied")
 
     password = daemon.cli("output", "app", "url").stdout.split(":")[2].split("@")[0]
-    assert len(password) == 24 and "random_password.db: Creation complete" in live
+    assert len(password) == 24
+    assert "random_password.db: Creation complete" in live
     assert password not in live + run.log() + daemon.cli("output", "app").stdout

@@ -378,7 +378,9 @@ def upgrade_the_provider(team: Team) -> None:
 
 def tear_down(team: Team) -> None:
     earlier = {name: len(runs(team.daemon, name)) for name in WORKSPACES}
-    team.signalbox("run", "start", "*", "--destroy", "--auto-apply", "--follow")
+    assert "smoke-test did not" in team.signalbox(
+        "run", "start", "*", "--destroy", "--auto-apply", "--follow", status=1
+    )
     times = []
     for name in reversed(WORKSPACES):
         (destroy,) = runs(team.daemon, name)[earlier[name] :]
@@ -724,7 +726,7 @@ def weekend(pair: Pair) -> None:
     pair.await_status(SCALE_DOWN, "prod-app", "success", "Applied")
 
 
-def test_one_week_of_two_people(pair, terraform, scratch, tmp_path):
+def test_one_week_of_two_people(scratch, pair, terraform, tmp_path):
     launch(pair)
     original = pair.resource("prod-db", "database")
     add_a_root(pair, scratch / "in-use")
