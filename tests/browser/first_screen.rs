@@ -9,12 +9,12 @@ use crate::pictures::picture;
 use crate::support::{Setup, World, replay, terraform, wait_for};
 
 const RULES: &str = r#"
+# The author of a directory is unknown, so each rule needs two approvals.
 approval "production" {
   workspaces = ["prod-network", "prod-storage"]
 }
 approval "databases" {
   workspaces = ["prod-database"]
-  count      = 2
 }
 "#;
 const SOFT: &str =
@@ -40,7 +40,7 @@ const SCREENS: [(&str, &str, &str, &str, &str); 10] = [
     (
         "prod-network",
         "admin",
-        "This plan needs one approval. You can give it.",
+        "This plan needs one more approval. You can give it.",
         "Approve and apply…",
         "aws_subnet",
     ),
@@ -82,6 +82,9 @@ async fn busy_world() -> World {
     }
     for run in &runs {
         wait_for("the plan waits", async || world.run(run).await.awaits_user().then_some(())).await;
+    }
+    for workspace in ["prod-network", "prod-storage"] {
+        world.confirm(&current_run(&world, workspace).await).await;
     }
     cli(&world, "run start site-* --follow --message Rename", 1);
     let locked = world.workspace("staging-app").await;
@@ -129,7 +132,7 @@ async fn says_who_acts_how_and_what_is_destroyed() {
                 assert_eq!(browser.excess_width().await, 0, "{workspace}, {size}");
                 if (workspace, size) == ("prod-network", "wide") {
                     let claims = [
-                        ("#next-step", "This plan needs one approval"),
+                        ("#next-step", "This plan needs one more approval"),
                         (".losses", "It destroys 2 resources"),
                         (".losses", "aws_route_table_association.private"),
                         (".losses", "aws_subnet.private"),
@@ -147,6 +150,8 @@ async fn phone_approves_from_the_folded_menu_without_zooming() {
     let rule = "approval \"production\" {\n  workspaces = [\"net\"]\n}";
     let world = Setup::new().workspace("net", terraform::SIMPLE).block(rule).start();
     let run = world.queue("net").await;
+    world.reaches(&run, "Needs Confirmation").await;
+    world.confirm(&run).await;
     let browser = Browser::signed_in(&world, "admin", PHONE).await;
     browser.goes_to("/app/acme/runs").await;
     assert_eq!(visible(&browser, ".top nav").await, "");

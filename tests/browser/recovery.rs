@@ -36,8 +36,8 @@ workspace "app" {
 #[tokio::test]
 async fn failed_release_is_retried_stopped_and_undone() {
     let setup = Setup::new();
-    let (repository, expired) = (setup.path().join("repository"), tempfile::tempdir().unwrap());
-    let expired = expired.path().join("expired");
+    let repository = setup.path().join("repository");
+    let expired = setup.shared("expired");
     let module = MODULE.replace("EXPIRED", expired.to_str().unwrap());
     commit(&repository, &module, "Add the app");
     let world = setup.block(&WORKSPACES.replace("URL", repository.to_str().unwrap())).start();

@@ -7,13 +7,10 @@ from contextlib import closing
 import pytest
 import trustme
 
-from harness.kubernetes import CORE, JOBS, MANIFESTS, NAMESPACE, Cluster, Node
+from harness.kubernetes import CORE, JOBS, MANIFESTS, NAMESPACE, Cluster, Node, template_sharing_tmp
 from harness.util import TIMEOUT_SECONDS, execute, wait_for
 
-# The tests meet their runs in /tmp.
-TEMPLATE = (
-    (MANIFESTS / "pod-template.yaml").read_text().replace("- args:", "- args:\n    - --writable-path=/tmp")
-)
+TEMPLATE = template_sharing_tmp()
 # The second resource records each apply, and then waits for the test.
 GATED = """
 variable "scratch" {}

@@ -35,11 +35,13 @@ def test_a_failed_smoke_test_reaches_the_exit_status_and_the_notification(daemon
 def test_drift_reaches_the_default_notification(daemon, receiver, scratch):
     url, received = receiver
     main = f'resource "local_file" "a" {{\nfilename = "{scratch}/a"\ncontent = "x"\n}}\n'
-    daemon.workspace("app", {"main.tf": main}, blocks=notification(url))
+    daemon.workspace(
+        "app", {"main.tf": main}, blocks=notification(url) + 'drift_detection { cron = "0 0 29 2 *" }\n'
+    )
     daemon.start()
     daemon.apply("app")
     (scratch / "a").unlink()
-    daemon.cli("drift", "check", "app", status=None)
+    assert "local_file.a" in daemon.cli("drift", "check", "app", status=1).stdout
     wait_for("the message", lambda: "assessment:drifted" in str(received))
 
 

@@ -148,7 +148,7 @@ def test_a_config_that_does_not_load_removes_no_one(daemon):
 
 @pytest.mark.core
 def test_a_suspension_cuts_off_at_once_and_names_what_is_left(daemon):
-    staff(daemon, RULE, owners=["sam"], sam="sam", ada="ada")
+    staff(daemon, RULE.replace("}", "count = 2\n}"), owners=["sam"], sam="sam", ada="ada")
     daemon.start()
     signalbox, sam = Console(daemon), Console(daemon, "sam")
     waiting = daemon.run("prod").expect("Needs Confirmation")
@@ -168,6 +168,7 @@ def test_a_suspension_cuts_off_at_once_and_names_what_is_left(daemon):
     signalbox(*suggested(report, "token revoke"))
     assert not works(daemon, shared)
     daemon.kill()
+    staff(daemon, RULE, owners=["sam"], sam="sam", ada="ada")
     daemon.start()
     assert not works(daemon, "sam")
 

@@ -39,8 +39,9 @@ def remote(daemon, postgres, minio):
 
 
 @pytest.fixture
-def cluster(tmp_path, postgres, minio):
+def cluster(tmp_path, postgres, minio, scratch):
     """Two daemons and two agents, which have not been started."""
     with closing(Cluster(tmp_path / "cluster", postgres, minio)) as cluster:
+        cluster.server["writable_paths"] = [scratch]
         yield cluster
         print(cluster.log()[-40_000:])

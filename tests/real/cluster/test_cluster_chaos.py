@@ -158,6 +158,7 @@ def test_random_faults_of_a_cluster_lose_and_repeat_nothing(request, tmp_path, s
     with closing(Network()) as network:
         postgres, minio = map(request.getfixturevalue, ("postgres", "minio"))
         with closing(Cluster(tmp_path / "cluster", postgres, minio, network)) as cluster:
+            cluster.server["writable_paths"] = [scratch]
             try:
                 inject_faults_and_check(cluster, postgres, minio, scratch)
             except BaseException:

@@ -23,8 +23,9 @@ def refusal(daemon):
 
 
 @pytest.fixture
-def second(tmp_path):
+def second(tmp_path, scratch):
     second = Daemon(tmp_path / "second")
+    second.server["writable_paths"] = [scratch]
     second.workspace("app", SIMPLE)
     yield second
     second.kill()

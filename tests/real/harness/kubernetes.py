@@ -220,3 +220,9 @@ class Pod:
 
     def evict(self):
         self.node.cluster.evict(self.name)
+
+
+def template_sharing_tmp() -> str:
+    """The shipped pod template, for tests that meet their runs in /tmp."""
+    shipped = (MANIFESTS / "pod-template.yaml").read_text()
+    return shipped.replace("- args:", "- args:\n    - --writable-path=/tmp")
