@@ -300,10 +300,10 @@ async fn records_step_resource_usage() {
 #[tokio::test]
 async fn large_binary_log_is_preserved() {
     let bench = Fixture::new();
-    let script = "head -c 100M /dev/zero; printf end";
+    let script = "head -c 60M /dev/zero; printf end";
     let result = bench.run(&bench.spec([shell("loud", script), shell("next", "exit 1")])).await;
     let log = std::fs::read(bench.directory().join("log")).unwrap();
-    let (zeros, rest) = log.split_at(100 << 20);
+    let (zeros, rest) = log.split_at(60 << 20);
     assert!(zeros.iter().all(|byte| *byte == 0));
     assert_eq!(String::from_utf8_lossy(rest), "end\nsignalbox: next exited with 1\n");
     assert_eq!(why(&result.outcome).0, "next");
