@@ -17,6 +17,7 @@ mod replaced_already;
 pub(crate) mod replan;
 mod retry;
 mod settled;
+pub(crate) mod state_push;
 pub(crate) mod undo;
 pub(crate) mod undo_change;
 mod undo_losses;

@@ -7,7 +7,4 @@ pub(crate) mod collect;
 mod location;
 pub(crate) mod outputs;
 pub(crate) mod printed;
-pub(crate) mod push;
-mod push_consent;
-pub(crate) mod roll_back;
 pub(crate) mod terraform_workspace;

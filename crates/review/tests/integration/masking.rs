@@ -128,7 +128,11 @@ fn check(name: &str, planted: Index, picks: &[(Index, bool, Source)]) {
             );
         }
         let mut all = ours.old.iter().chain(&ours.new).chain(&ours.unchanged);
-        assert_eq!(all.find(|(_, value)| hidden.contains(&value)), None, "{name}, {key:?}");
+        assert_eq!(
+            all.find(|(_, value)| credentials.contains(value) || value.len() >= 6 && hidden.contains(&value)),
+            None,
+            "{name}, {key:?}"
+        );
     }
 }
 

@@ -104,7 +104,8 @@ fn boundary(runner: &Runner, stages: &StageSettings, purpose: Purpose) -> ReadSc
             !is_refused && (is_covered(&target) || is_covered(path) && !is_in(&target, &writable))
         })
     };
-    let named = paths.iter().filter(|path| needs_exception(path, true));
+    let engine = stages.terraform().program.clone();
+    let named = paths.iter().chain([&engine]).filter(|path| needs_exception(path, true));
     let named = named.chain(inputs.iter().filter(|path| needs_exception(path, false)));
     let visible = named.chain(home.difference(&withheld)).cloned().collect();
     ReadScope { hidden: Vec::from_iter(&secret | &withheld), visible }

@@ -33,7 +33,7 @@ fn is_program(path: &Path) -> bool {
 }
 
 /// What a workspace's settings, and the machine's basic variables, give its run.
-pub(super) fn by_settings(runner: &Runner, setup: &Setup, engine: &Path) -> Given {
+pub(super) fn by_settings(runner: &Runner, setup: &Setup) -> Given {
     let Setup { access, hooks, .. } = setup;
     let host = runner.host();
     let mut own: Environment = access.environment.clone();
@@ -44,7 +44,7 @@ pub(super) fn by_settings(runner: &Runner, setup: &Setup, engine: &Path) -> Give
     paths.extend(
         hooks.iter().flat_map(|hook| paths_in(&hook.command, &host.home)).filter(|path| is_program(path)),
     );
-    paths.extend([engine.to_owned(), runner.program().to_owned()]);
+    paths.push(runner.program().to_owned());
     paths.extend(setup.source.clone());
     // The files also hold the identities that a weaker environment must not have.
     let picked =

@@ -71,7 +71,7 @@ pub(super) async fn write(
         setup.hooks.clone(),
     );
     stages.has_machine_credentials = !setup.access.withholds_machine_credentials;
-    stages.given = given::by_settings(runner, setup, &stages.terraform().program);
+    stages.given = given::by_settings(runner, setup);
     stages.private_paths = private_paths(runner, job).await?;
     let scope = confinement::read_scope(runner, &run_dir, place, &stages);
     let mut warnings = write_cli_config(runner, owner, setup, &run_dir, &scope, &mut stages)?;

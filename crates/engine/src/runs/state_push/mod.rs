@@ -1,5 +1,8 @@
 //! State uploads by users, for recovery or migration.
 
+mod consent;
+mod roll_back;
+
 use std::io::BufReader;
 use std::path::Path;
 
