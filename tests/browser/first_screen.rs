@@ -63,6 +63,11 @@ async fn current_run(world: &World, workspace: &str) -> Run {
     *wait_for("the workspace has a run", async || world.workspace(workspace).await.current_run).await
 }
 
+fn approve_as_operator(world: &World, run: &Run) {
+    let output = world.cli("operator").args(["run", "confirm", &run.id, "--yes"]).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+}
+
 async fn busy_world() -> World {
     let setup = PLANS.iter().fold(Setup::new(), |setup, (name, ..)| replay::workspace(setup, name));
     let world = setup
@@ -84,7 +89,7 @@ async fn busy_world() -> World {
         wait_for("the plan waits", async || world.run(run).await.awaits_user().then_some(())).await;
     }
     for workspace in ["prod-network", "prod-storage"] {
-        world.confirm(&current_run(&world, workspace).await).await;
+        approve_as_operator(&world, &current_run(&world, workspace).await);
     }
     cli(&world, "run start site-* --follow --message Rename", 1);
     let locked = world.workspace("staging-app").await;
@@ -151,7 +156,7 @@ async fn phone_approves_from_the_folded_menu_without_zooming() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).block(rule).start();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
-    world.confirm(&run).await;
+    approve_as_operator(&world, &run);
     let browser = Browser::signed_in(&world, "admin", PHONE).await;
     browser.goes_to("/app/acme/runs").await;
     assert_eq!(visible(&browser, ".top nav").await, "");
