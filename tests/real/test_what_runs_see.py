@@ -306,12 +306,33 @@ def test_a_kernel_that_cannot_isolate_is_refused(daemon):
     daemon.apply("app")
 
 
+def local_backend(path):
+    backend = f'terraform {{\nbackend "local" {{ path = "{path}" }}\n}}\n'
+    return {"main.tf": backend + 'resource "terraform_data" "a" {}\n'}
+
+
 def test_a_state_in_a_temporary_directory_is_refused(daemon, in_tmp):
-    backend = f'terraform {{\nbackend "local" {{ path = "{in_tmp}/app.tfstate" }}\n}}\n'
-    daemon.workspace("app", {"main.tf": backend + 'resource "terraform_data" "a" {}\n'})
+    daemon.workspace("app", local_backend(in_tmp / "app.tfstate"))
     daemon.start()
     assert "writable_paths" in daemon.run("app", "--auto-apply").expect("Plan Errored").show()["error"]
     daemon.server["writable_paths"] = [in_tmp]
     daemon.restart()
+    waiting = daemon.run("app").expect("Needs Confirmation")
+    daemon.server["writable_paths"] = []
+    daemon.restart()
+    waiting.confirm().expect("Apply Errored")
+    assert "would be lost" in waiting.show()["error"]
+    daemon.server["writable_paths"] = [in_tmp]
+    daemon.restart()
     daemon.apply("app")
     assert "terraform_data" in (in_tmp / "app.tfstate").read_text()
+
+
+@pytest.mark.parametrize("on_agent", [False, True], ids=["daemon", "agent"])
+def test_a_state_behind_a_link_to_tmp_is_refused(daemon, tmp_path, on_agent):
+    with closing(Place(daemon, tmp_path / "machine", on_agent=on_agent, has_mounts=True)) as place:
+        link = place.account.home / "states"
+        link.symlink_to("/tmp")
+        daemon.workspace("app", local_backend(link / "app/app.tfstate"), **place.settings)
+        place.start()
+        assert "would be lost" in daemon.run("app", "--auto-apply").expect("Plan Errored").show()["error"]

@@ -40,6 +40,7 @@ mod stage_settings;
 pub mod state_edit;
 pub mod state_encryption;
 mod state_files;
+pub mod state_path;
 pub mod steps;
 pub mod supervisor;
 mod temporary;
@@ -65,7 +66,6 @@ pub use run_dir::{RunDir, open_file, sealed_files};
 pub use secrets::Secrets;
 pub use stage_settings::StageSettings;
 pub use state_files::{BACKEND_RECORD, ERRORED_STATE, REGULAR_STATE, local_states};
-pub use temporary::is_temporary;
 pub use terraform::{
     Program, Programs, Terraform, install_command, look_up as find_program, programs_of, toolchain,
 };

@@ -29,12 +29,6 @@ pub(crate) fn replacements(run_dir: &RunDir, writable: &[PathBuf]) -> Vec<Replac
     SHARED.into_iter().filter(is_private).map(replacement).collect()
 }
 
-/// Whether a file at this path is deleted with the run, if that is isolated and may write to these paths.
-pub fn is_temporary(path: &Path, writable: &[PathBuf]) -> bool {
-    SHARED.iter().any(|shared| path.starts_with(shared))
-        && !writable.iter().any(|given| path.starts_with(given))
-}
-
 /// Gives the run a `TMPDIR`, unless its workspace sets one.
 pub(crate) fn provide_variable(
     run_dir: &RunDir,

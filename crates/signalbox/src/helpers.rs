@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use runner::{exports, replacements, state_edit, state_encryption, steps, terragrunt};
+use runner::{exports, replacements, state_edit, state_encryption, state_path, steps, terragrunt};
 
 /// The entry point of a helper process that takes one path argument.
 type Helper = fn(&Path) -> ExitCode;
@@ -19,6 +19,7 @@ pub(crate) fn run() -> Option<ExitCode> {
         "confine" => Some(executor::confine(arguments)),
         exports::READ_EXPORTS => Some(exports::run_read_exports(arguments)),
         steps::CHECK_ENCRYPTION => Some(state_encryption::run_check()),
+        steps::CHECK_STATE_PATH => Some(state_path::run_check(arguments)),
         replacements::CHECK => Some(replacements::run_check(arguments)),
         state_edit::HELPER => Some(state_edit::run_helper(arguments)),
         terragrunt::WRAPPER => Some(terragrunt::run_wrapper(arguments)),

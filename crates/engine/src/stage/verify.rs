@@ -97,7 +97,7 @@ pub(super) async fn target(
     environment: &BTreeMap<String, String>,
 ) -> Result<Target, StageError> {
     let mask = secrets::mask_of_run(context, run).await?;
-    Target::read(run.workspace, report, environment, mask.as_deref(), &context.config().server)
+    Target::read(run.workspace, report, environment, mask.as_deref())
 }
 
 /// Without mounts, a saved plan runs at another path than the workspace's other runs, and must not depend on it.

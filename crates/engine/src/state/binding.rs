@@ -27,7 +27,6 @@ impl Target {
         report: &FetchReport,
         environment: &BTreeMap<String, String>,
         mask: Option<&Mask>,
-        server: &config::ServerConfig,
     ) -> Result<Self, StageError> {
         #[derive(Deserialize)]
         struct Initialized {
@@ -38,15 +37,6 @@ impl Target {
         let external = initialized
             .and_then(|file| file.backend)
             .filter(|backend| !backend.is_in_working_directory(workspace, &Workdir::prefix(owner)));
-        if let Some(path) = external.as_ref().and_then(|backend| backend.local_path(workspace))
-            && server.isolation != config::IsolationMode::Off
-            && runner::is_temporary(path, &server.writable_paths)
-        {
-            return Err(StageError::Permanent(format!(
-                "the state at {path:?} would be lost, because a run's temporary directories are deleted with it; list the \
-                 state's directory in `writable_paths`, or move the state"
-            )));
-        }
         match (&report.state, external) {
             (DetectedStorage::ByDaemon, None) => {
                 let name = report.state_file.as_deref().and_then(source_fetch::terraform_workspace_of);

@@ -60,12 +60,6 @@ impl Backend {
         self.r#type == "local" && !parts("local", workspace == "default").iter().any(is_outside)
     }
 
-    /// The file of a `local` backend, or its directory of Terraform workspaces.
-    pub(super) fn local_path(&self, workspace: &str) -> Option<&Path> {
-        let name = parts("local", workspace == "default").first().filter(|_| self.r#type == "local")?;
-        self.config[name].as_str().map(Path::new)
-    }
-
     /// The location of a Terraform workspace's state.
     pub(super) fn location(
         &self,

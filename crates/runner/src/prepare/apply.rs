@@ -9,7 +9,7 @@ use versions::Engine;
 use super::commands::Commands;
 use super::hooks::{Hooks, connect_exports};
 use super::restore::{self, Prepared};
-use super::{confinement, install, schemas, setup, state_edit, unit};
+use super::{confinement, install, schemas, setup, state_edit, state_path, unit};
 use crate::job::{Apply, JobSpec};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -68,6 +68,7 @@ pub(super) async fn apply(
     spec.steps = steps;
     let extras = unit::Extras { runner, run_dir: &run_dir, place: &place, stages: &settings };
     spec.steps.splice(at..at, hooks.at(HookPoint::BeforeApply).chain(extras.role(Stage::Apply)));
+    spec.steps.extend(state_path::step(runner, &run_dir, &place, &settings)?);
     spec.steps.extend(own);
     // OpenTofu may encrypt the state.
     if report.as_ref().is_none_or(|report| report.state != DetectedStorage::ByDaemon)

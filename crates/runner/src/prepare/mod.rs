@@ -16,6 +16,7 @@ mod restore;
 mod schemas;
 mod setup;
 mod state_edit;
+mod state_path;
 mod unit;
 
 use std::collections::BTreeMap;

@@ -12,7 +12,7 @@ use super::environment::{self, Environment};
 use super::hooks::{Hooks, connect_exports};
 use super::install::{self, ResolvedEngine, warning_about_state};
 use super::setup::{self, Ready};
-use super::{checkout, confinement, module_cache, provider_cache, schemas, state_edit, unit};
+use super::{checkout, confinement, module_cache, provider_cache, schemas, state_edit, state_path, unit};
 use crate::job::{Configuration, Fetch, JobSpec, Plan};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -160,6 +160,7 @@ fn terraform_steps(
     for hook in between {
         steps.push(if is_cached { provider_cache::allow_init(hook, run_dir)? } else { hook });
     }
+    steps.extend(state_path::step(runner, run_dir, place, stages)?);
     // There is no plan of Terraform's for the later hooks to read.
     if let Some(edit) = &plan.state_edit {
         steps.push(confined(state_edit::preview(runner, &commands, edit)?));
