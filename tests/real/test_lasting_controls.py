@@ -106,6 +106,13 @@ def test_one_person_cannot_replace_a_state(daemon, ruled, tmp_path):
     assert daemon.cli("state", "list", "prod").stdout == "terraform_data.a\n"
 
 
+def test_a_suspension_ends_a_proposed_state(daemon, ruled):
+    back = ("state", "rollback", "prod", "1")
+    assert "the rule prod" in daemon.cli(*back, token="ada", status=1).stderr
+    daemon.cli("user", "suspend", "ada")
+    assert "the rule prod" in daemon.cli(*back, token="bob", status=1).stderr
+
+
 def test_whoever_edits_a_directory_does_not_approve_it_alone(daemon, ruled):
     (ruled / "main.tf").write_text(SIZED.replace("small", "edited by ada"))
     run = daemon.run("prod").waits_for("needs-approval")
@@ -155,3 +162,6 @@ def test_terraform_is_told_of_the_rule_and_leaves_no_lock(daemon, ruled, terrafo
     refusal = terraform(local, "taint", "terraform_data.a", status=1).stderr
     assert "an approval rule covers this state" in " ".join(refusal.replace("│", "").split())
     assert not daemon.is_locked("prod")
+    daemon.cli("workspace", "lock", "prod")
+    terraform(local, "taint", "-lock=false", "terraform_data.a", status=1)
+    assert daemon.is_locked("prod")

@@ -13,6 +13,9 @@ use crate::{Engine, Refusal};
 /// How long the approvers have. Later, someone who pushes the same state may not know that they approve.
 const TERM: SignedDuration = SignedDuration::from_hours(1);
 
+/// What the Terraform CLI and OpenTofu say when they lock a workspace.
+const LOCK_REASONS: [&str; 2] = ["Locked by Terraform", "Locked by OpenTofu"];
+
 /// A state that waits for approvals. To approve it, a user pushes the same state.
 #[derive(Debug, Serialize, Deserialize)]
 struct ProposedState {
@@ -73,19 +76,20 @@ impl Engine {
         caller: Principal<'_>,
         workspace: &Workspace,
     ) -> Result<(), Refusal> {
-        let refusal = match self.guarded_state(workspace).await {
-            Ok(None) => return Ok(()),
-            Ok(Some(_)) => Refusal::Conflict(
+        let why = match self.guarded_state(workspace).await {
+            Ok(Some(_)) => {
                 "an approval rule covers this state; use `signalbox state`, which asks for the approvals"
-                    .to_owned(),
-            ),
-            Err(refusal) => refusal,
+                    .to_owned()
+            }
+            Err(Refusal::Conflict(why)) => why,
+            other => return other.map(drop),
         };
-        if workspace.lock.as_ref().is_some_and(|lock| lock.by == caller.name()) {
+        let is_terraforms = |lock: &Lock| lock.by == caller.name() && LOCK_REASONS.contains(&&*lock.reason);
+        if workspace.lock.as_ref().is_some_and(is_terraforms) {
             let event = event("state.refuse", caller, workspace);
             store::audited(event, self.unlock_workspace(caller, workspace.id)).await.0?;
         }
-        Err(refusal)
+        Err(Refusal::Conflict(why))
     }
 
     /// Succeeds if this state may replace the current one now. Otherwise, records the caller as its author or an approver.
@@ -99,7 +103,8 @@ impl Engine {
         let authorizer = self.authorizer();
         let stored = self.store().tracked::<ProposedState>(workspace.id).await?.pop();
         let is_current = |one: &ProposedState| {
-            one.state == state && one.over == current.id && self.now().duration_since(one.at) < TERM
+            (one.state == state && one.over == current.id && self.now().duration_since(one.at) < TERM)
+                && !one.approvers.iter().any(|user| authorizer.was_distrusted_since(user, one.at))
         };
         let mut proposed = stored.filter(is_current).unwrap_or_else(|| ProposedState {
             state,
