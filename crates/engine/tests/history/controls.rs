@@ -95,7 +95,13 @@ impl World {
             self.outside.lock().settings.controls.started.remove(&name);
             self.request(|engine| async move { engine.end_freeze(&name).await.unwrap() });
         }
-        if self.outside.lock().settings.controls.frozen_until.is_some() {
+        let frozen_until = self.outside.lock().settings.controls.frozen_until;
+        if let Some(until) = frozen_until {
+            for run in self.oracle.unfinished().filter(|run| run.has_waiting_plan() && now() < until) {
+                let ledger = &mut self.outside.lock().ledger;
+                let record = ledger.run(run.id);
+                record.thawed_at = Some(now()).filter(|_| !record.overridden.contains("holidays"));
+            }
             self.reload(|settings| settings.controls.frozen_until = None);
         }
     }

@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use authz::Principal;
-use engine::{Engine, RunAction, RunRequest, StatePush};
+use engine::{Engine, Refusal, RunAction, RunRequest, StatePush};
 use lifecycle::State;
 use lifecycle::id::RunId;
-use store::{PageRequest, RunOptions};
+use store::{PageRequest, RunOptions, StateVersion};
 
 use super::kinds::Operation;
 use crate::OWNER;
 use crate::oracle::facts::{Origin, Request, RunFacts};
+use crate::oracle::ledger::Ledger;
 use crate::oracle::seen::SeenRun;
 use crate::process::now;
 use crate::settings::{Kind, Workspace};
@@ -206,28 +207,48 @@ impl World {
         pulls.first().map(drop)
     }
 
-    /// Writes a state under the workspace's lock, unless that is refused.
-    fn write_state(&self, workspace: Workspace, write: impl AsyncFnOnce(&Engine)) -> Option<()> {
+    /// Writes a state under the workspace's lock, as the owner and then as each approver, until it is accepted.
+    fn write_state(
+        &mut self,
+        workspace: Workspace,
+        write: impl AsyncFn(&Engine, Principal<'_>) -> Result<StateVersion, Refusal>,
+        written: impl Fn(&mut Ledger),
+    ) -> Option<()> {
         let id = self.ids[&workspace];
-        self.call_engine(async |engine| {
-            engine.lock_workspace(OWNER, id, String::new()).await.ok()?;
-            write(engine).await;
-            engine.unlock_workspace(OWNER, id).await.ok()
-        })?;
-        let ledger = &mut self.outside.lock().ledger;
-        ledger.pushed_at.push((workspace, ledger.moment));
-        Some(())
+        for person in [Person::Owner, Person::Ada, Person::Bob, Person::Cyd] {
+            let user = Principal::User(person.name());
+            let reply = self.call_engine(async |engine| {
+                engine.lock_workspace(user, id, String::new()).await.ok()?;
+                let reply = write(engine, user).await;
+                if reply.is_ok() {
+                    written(&mut self.outside.lock().ledger);
+                }
+                engine.unlock_workspace(user, id).await.ok().map(|_| reply)
+            })?;
+            let verdict = self.outside.lock().judge_state_write(workspace, person, reply.is_ok());
+            if let Err(violation) = verdict {
+                self.fail(&format!("{violation}: {reply:?}"));
+            }
+            if reply.is_ok() {
+                let ledger = &mut self.outside.lock().ledger;
+                ledger.pushed_at.push((workspace, ledger.moment));
+                return Some(());
+            }
+            self.oracle.count("held states");
+        }
+        None
     }
 
-    fn push_state(&self, workspace: Workspace) -> Option<()> {
+    fn push_state(&mut self, workspace: Workspace) -> Option<()> {
         let id = self.ids[&workspace];
         let current = self.call_engine(async |engine| engine.store().current_state(id).await.unwrap())?;
-        self.write_state(workspace, async |engine| {
+        let push = async |engine: &Engine, user: Principal<'_>| {
             let state = engine.store().blobs().open(current.digest).await.unwrap();
             let push =
                 StatePush { state, serial: Some(current.meta.serial + 1), lineage: None, force: false };
-            engine.push_state(OWNER, id, push).await.unwrap();
-        })
+            engine.push_state(user, id, push).await
+        };
+        self.write_state(workspace, push, |_| {})
     }
 
     fn roll_back(&mut self, workspace: Workspace, versions: usize) -> Option<()> {
@@ -240,10 +261,11 @@ impl World {
                 async |digest| state::State::parse(&engine.store().blobs().read(digest).await.unwrap());
             Some((earlier.id, read(earlier.digest).await, read(newest_first[0].digest).await))
         })?;
-        self.write_state(workspace, async |engine| {
-            engine.roll_back_state(OWNER, id, version).await.unwrap();
+        let roll_back =
+            async |engine: &Engine, user: Principal<'_>| engine.roll_back_state(user, id, version).await;
+        self.write_state(workspace, roll_back, |ledger| {
             if state.outputs != current.outputs {
-                self.outside.lock().ledger.write_outputs(workspace, state.outputs.clone(), None);
+                ledger.write_outputs(workspace, state.outputs.clone(), None);
             }
         })?;
         self.oracle.count("state rollbacks");

@@ -79,6 +79,7 @@ impl Rounds {
             (1, CancelChange),
             (1, RetryChange),
             (1, User(workspace, Operation::Forget)),
+            (1, User(workspace, Operation::RollBack(1))),
             (2, UndoChange(0)),
             (1, Control(Start(person, workspace))),
             (1, rule),

@@ -61,6 +61,8 @@ pub struct RunRecord {
     pub confirmations: Vec<Confirmation>,
     /// The freezes that the owner has overridden for it.
     pub overridden: BTreeSet<String>,
+    /// When an edit of the config file lifted a freeze that held its plan.
+    pub thawed_at: Option<Timestamp>,
     /// Whether a user was told that it is discarded.
     pub is_rejected: bool,
     pub is_confirmed_in_advance: bool,
@@ -102,6 +104,8 @@ pub struct Ledger {
     pub output_versions: Vec<OutputVersion>,
     /// When users pushed a state.
     pub pushed_at: Vec<(Workspace, u64)>,
+    /// Who has tried to push a state since the last one was accepted.
+    pub pushed_by: BTreeMap<Workspace, BTreeSet<Person>>,
     /// The workspaces whose lock a user has seen, and has not removed.
     pub locked: BTreeSet<Workspace>,
     /// Whether anything has happened after which a state may differ from the infrastructure.

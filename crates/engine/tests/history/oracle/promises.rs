@@ -9,12 +9,38 @@ use vcs_types::StatusState;
 
 use super::facts::{Oracle, Verdict, require};
 use super::seen::SeenRun;
+use crate::process::now;
+use crate::settings::Workspace;
 use crate::simulation::controls::{Person, Rule};
 use crate::simulation::outside::Outside;
 use crate::switches::Switch;
 
 /// The author of a pull request or a command. A direct push has none.
 type Contribution = Option<Person>;
+
+impl Outside {
+    /// Judges the answer to a person's push or rollback of a state, which the owner has proposed.
+    pub fn judge_state_write(&mut self, workspace: Workspace, by: Person, is_accepted: bool) -> Verdict {
+        let controls = &self.settings.controls;
+        let people = self.ledger.pushed_by.entry(workspace).or_default();
+        people.insert(by);
+        let approvals =
+            people.iter().filter(|one| **one != Person::Owner && controls.may_approve(**one)).count();
+        let is_frozen = !controls.freezes(now()).is_empty();
+        if !is_accepted {
+            return require(
+                is_frozen || controls.rule.is_some(),
+                "a state was refused without a rule or a freeze",
+            );
+        }
+        people.clear();
+        require(!is_frozen, "a state was replaced during a freeze")?;
+        require(
+            controls.rule.is_none_or(|rule| approvals >= rule.count),
+            "a state was replaced without its approvals",
+        )
+    }
+}
 
 impl Oracle {
     /// Judges the moment at which an apply starts.
@@ -26,7 +52,9 @@ impl Oracle {
             push.is_recorded && push.queued_at > run.queued_at && !was_told(push.queued_at)
         });
         let is_ignored = record.is_confirmed() && record.confirmations.iter().all(|one| one.was_ignored);
+        let is_thawed = record.thawed_at.is_some_and(|at| record.confirmations.iter().all(|one| one.at < at));
         let violations = [
+            (is_thawed, "unconfirmed after an edit had lifted its freeze"),
             (!settings.controls.freezes(at).is_subset(&record.overridden), "during a freeze"),
             (
                 is_replaced && run.switches.contains(&Switch::Freezes),

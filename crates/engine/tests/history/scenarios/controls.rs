@@ -308,3 +308,27 @@ fn author_that_the_forge_names_late_needs_no_further_approval() {
     world.outside.lock().forge.links_late = false;
     world.after(&[Hours]).expect_runs(Net, &[lifecycle::State::Applied]);
 }
+
+#[test]
+fn plan_that_an_edit_thaws_waits_for_a_new_confirmation() {
+    net(Mode::Auto, &[])
+        .after(&[Control(AddFreeze), Git(Push(&[(Net, B)]))])
+        .after(&[Restart(Daemon), Control(EndFreezes), Ticks(3)])
+        .expect_applies(0)
+        .after(&[approve(Bob)])
+        .expect_applies(1)
+        .recover_and_verify();
+}
+
+#[test]
+fn rollback_of_a_state_waits_for_the_freeze_and_its_approvers() {
+    let mut world = net(Mode::Auto, &[]);
+    let rule = Control(SetRule(Some(Rule { count: 2, only_deletes: false })));
+    let roll_back = User(Net, Operation::RollBack(1));
+    world.after(&[Git(Push(&[(Net, A)]))]).after(&[Git(Push(&[(Net, B)]))]);
+    world.after(&[rule, Control(StartFreeze), roll_back]);
+    assert!(world.outside.lock().ledger.pushed_at.is_empty());
+    world.after(&[Control(EndFreezes), roll_back]);
+    assert_eq!(world.outside.lock().ledger.pushed_at.len(), 1);
+    world.recover_and_verify();
+}
