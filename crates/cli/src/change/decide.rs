@@ -45,12 +45,7 @@ pub fn plans_to_confirm<'c>(
         include.iter().any(|pattern| includes(pattern, run))
             || matches(run, only) && !run.needs_explicit_selection()
     });
-    let selected: HashSet<_> = waiting.iter().map(|run| &run.id).collect();
-    for run in change
-        .runs
-        .iter()
-        .filter(|run| !run.token.is_empty() && matches(run, only) && !selected.contains(&run.id))
-    {
+    for run in left_out(change, only, &waiting) {
         let name = &run.workspace;
         let why = match run.warnings.first() {
             _ if run.is_confirmed() => "it is confirmed already".to_owned(),
@@ -142,11 +137,15 @@ pub(super) fn is_approved(
     Ok(yes || output.confirm(&question)?)
 }
 
-/// Whether a plan that `only` asks for waits, and is not among the `selected`.
-pub(super) fn leaves_out(change: &ChangeReview, only: &[String], selected: &[&ChangeRun]) -> bool {
+/// The waiting plans that `only` asks for, and that are not among the `selected`.
+pub(super) fn left_out<'c>(
+    change: &'c ChangeReview,
+    only: &[String],
+    selected: &[&ChangeRun],
+) -> Vec<&'c ChangeRun> {
     let selected: HashSet<_> = selected.iter().map(|run| &run.id).collect();
-    let mut waiting = change.runs.iter().filter(|run| !run.token.is_empty() && !run.is_confirmed());
-    waiting.any(|run| matches(run, only) && !selected.contains(&run.id))
+    let waiting = change.runs.iter().filter(|run| !run.token.is_empty() && matches(run, only));
+    waiting.filter(|run| !selected.contains(&run.id)).collect()
 }
 
 /// Ends `change confirm --follow`, whose exit status could be taken for that of the whole change.

@@ -68,9 +68,10 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
             if follow.follow && !context.output.json {
                 decide::note_others(&change, &selected, context.output);
             }
+            let left_out = decide::left_out(&change, &decision.only, &selected);
             Ok(match exit {
                 _ if confirmed.len() < selected.len() => Exit::Errored,
-                Exit::Success if follow.follow && decide::leaves_out(&change, &decision.only, &selected) => {
+                Exit::Success if follow.follow && left_out.iter().any(|run| !run.is_confirmed()) => {
                     Exit::Waiting
                 }
                 exit => exit,

@@ -40,10 +40,11 @@ pub(crate) async fn approvals_of(
         let follows = plan.basis.as_ref().and_then(|basis| basis.follows.as_deref());
         approvals.authors = Some(authors::of(context, run, Code { configuration, follows }).await);
     }
+    let before = runs_before(context, run).await?;
     if run.facts.cause.is_automatic() {
-        approvals.frozen_by = freezes_of_replaced(context, run).await?;
+        approvals.frozen_by = freezes_of_replaced(context, &before).await?;
     }
-    let Some(earlier) = interrupted(context, run).await?.filter(|earlier| replaces(run, earlier)) else {
+    let Some(earlier) = interrupted(context, before).await?.filter(|earlier| replaces(run, earlier)) else {
         return Ok((approvals, None));
     };
     let has_same_code = match (run.pinned_key(), earlier.pinned_key()) {
@@ -87,10 +88,13 @@ pub(crate) async fn approvals_of(
 }
 
 /// The freezes that held the previous plan, if the daemon ended it. Otherwise a repeat would escape one that was lifted.
-async fn freezes_of_replaced(context: &Context, run: &Run) -> Result<BTreeMap<String, String>, store::Error> {
-    let previous = full_runs(context, run).await?.find(|other| other.seq < run.seq && other.plan.is_some());
+async fn freezes_of_replaced(
+    context: &Context,
+    before: &[Run],
+) -> Result<BTreeMap<String, String>, store::Error> {
+    let previous = before.iter().find(|other| other.plan.is_some());
     Ok(match previous.filter(|other| !other.approvals().frozen_by.is_empty()) {
-        Some(other) if context.store.was_dropped_by_daemon(&other).await? => {
+        Some(other) if context.store.was_dropped_by_daemon(other).await? => {
             other.approvals().frozen_by.clone()
         }
         _ => BTreeMap::new(),
@@ -123,9 +127,14 @@ async fn full_runs(context: &Context, run: &Run) -> Result<impl Iterator<Item = 
     Ok(newest.into_iter().filter(|other| !other.facts.plan_only))
 }
 
+/// Those that came before this run.
+async fn runs_before(context: &Context, run: &Run) -> Result<Vec<Run>, store::Error> {
+    Ok(full_runs(context, run).await?.filter(|other| other.seq < run.seq).collect())
+}
+
 /// The previous full plan, if its confirmations can carry over. A user's "no" to any run since then voids them.
-async fn interrupted(context: &Context, run: &Run) -> Result<Option<Run>, store::Error> {
-    for other in full_runs(context, run).await?.filter(|other| other.seq < run.seq) {
+async fn interrupted(context: &Context, before: Vec<Run>) -> Result<Option<Run>, store::Error> {
+    for other in before {
         if other.plan.is_some() {
             return Ok(was_interrupted(context, &other).await?.then_some(other));
         }
@@ -148,7 +157,7 @@ pub(super) async fn source_of_confirmations(
     run: &Run,
 ) -> Result<Option<Run>, store::Error> {
     if run.plan.is_none() && !run.state.is_final() && !run.facts.plan_only {
-        return interrupted(context, run).await;
+        return interrupted(context, runs_before(context, run).await?).await;
     }
     Ok(was_interrupted(context, run).await?.then(|| run.clone()))
 }

@@ -38,12 +38,16 @@ impl Engine {
     }
 }
 
+fn covers(config: &Config, freeze: &Freeze, workspace: &Workspace) -> bool {
+    workspace.organization == OrganizationId::CONFIG_FILE
+        && config.names_of(&workspace.name).any(|name| freeze.covers(name))
+}
+
 impl Context {
     /// The current freezes of a workspace.
     pub(crate) fn freezes_of(&self, workspace: &Workspace) -> Vec<Freeze> {
-        let is_bound = workspace.organization == OrganizationId::CONFIG_FILE;
         let (config, mut freezes) = (self.config(), self.current_freezes());
-        freezes.retain(|freeze| is_bound && config.names_of(&workspace.name).any(|name| freeze.covers(name)));
+        freezes.retain(|freeze| covers(&config, freeze, workspace));
         freezes
     }
 
@@ -59,8 +63,7 @@ impl Context {
         let started = self.settings.freezes.started();
         let blocks = config.freezes.values().map(|block| (&block.freeze, block.times()));
         let entry = |(freeze, times): (&Freeze, String)| {
-            let covers = config.names_of(&workspace.name).any(|name| freeze.covers(name));
-            (freeze.name.clone(), covers.then_some(times))
+            (freeze.name.clone(), covers(&config, freeze, workspace).then_some(times))
         };
         started.iter().map(|freeze| (freeze, String::new())).chain(blocks).map(entry).collect()
     }
