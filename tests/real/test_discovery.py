@@ -52,6 +52,14 @@ def await_confirmation(run):
     return run
 
 
+def await_destroy(daemon, workspace):
+    [destroy] = wait_for(
+        "the destroy run",
+        lambda: [run for run in runs(daemon, workspace) if run["is-destroy"] and not run["plan-only"]],
+    )
+    return await_confirmation(Run(daemon, destroy["id"]))
+
+
 @pytest.mark.parametrize("kind", ["root", pytest.param("unit", marks=pytest.mark.slow)])
 def test_add_move_and_delete_by_pull_request(daemon, repository, scratch, kind):
     state = f'remote_state {{\nbackend = "local"\nconfig = {{ path = "{scratch}/dns.tfstate" }}\n}}\n'
@@ -97,11 +105,7 @@ def test_add_move_and_delete_by_pull_request(daemon, repository, scratch, kind):
     repository.api("collaborators/signalbox", {"permission": "write"}, "PUT")
     daemon.cli("vcs", "sync")
     wait_for("the removal", lambda: names(daemon) == ["prod-base"])
-    [destroy] = wait_for(
-        "the destroy run",
-        lambda: [run for run in runs(daemon, "prod-dns") if run["is-destroy"] and not run["plan-only"]],
-    )
-    run = await_confirmation(Run(daemon, destroy["id"]))
+    run = await_destroy(daemon, "prod-dns")
     daemon.kill()
     daemon.serve()
     assert marker.read_text() == "created\n"
@@ -111,6 +115,32 @@ def test_add_move_and_delete_by_pull_request(daemon, repository, scratch, kind):
     assert run.id in comment
     assert "No workspace is affected" not in comment
     assert daemon.config.read_text() == config
+
+
+def test_a_pull_request_that_restores_a_root_is_planned(daemon, repository, scratch):
+    marker = scratch / "dns"
+    dns = {"live/dns/main.tf": resource(marker)}
+    repository.clone.push({"live/base/main.tf": resource(scratch / "base")} | dns)
+    start(daemon, repository)
+    await_confirmation(daemon.run("prod-dns")).confirm().expect("Applied")
+    _, number = propose(repository, "delete", {}, "rm", "-r", "live/dns")
+    repository.merge(number)
+    destroy = await_destroy(daemon, "prod-dns")
+
+    other, _ = propose(repository, "other", {"README.md": "other"})
+    await_status(repository, other, "success", description="No workspace is affected")
+    broken, number = propose(repository, "restore", dns | {"live/dns/b.tf": 'output "x" { value = var.no }'})
+    await_status(repository, broken, "failure", "signalbox/prod-dns")
+    head = repository.clone.push({"live/dns/b.tf": 'resource "terraform_data" "b" {}'}, "restore")
+    await_status(repository, head, "success", "signalbox/prod-dns")
+    changes = run_of(daemon, "prod-dns", head).plan_json()["resource_changes"]
+    assert {one["name"]: one["change"]["actions"] for one in changes} == {"file": ["no-op"], "b": ["create"]}
+    assert names(daemon) == ["prod-base"]
+    assert destroy.attributes()["actions"]["is-confirmable"]
+
+    await_confirmation(run_of(daemon, "prod-dns", repository.merge(number))).confirm().expect("Applied")
+    assert destroy.attributes()["status"] == "discarded"
+    assert marker.read_text() == "created\n"
 
 
 @pytest.mark.parametrize("setting", [{"allow_destroy_plan": False}, {"push": "false"}], ids=str)

@@ -6,8 +6,8 @@ import pytest
 
 from harness.forges import start_forge
 from harness.git import local_repository
-from harness.util import execute, write_files
-from harness.workflow import await_status, connect, monorepo, nth_run, root, run_of, watch
+from harness.util import execute, wait_for, write_files
+from harness.workflow import await_comment, await_status, connect, monorepo, nth_run, root, run_of, watch
 
 SIZED = 'variable "size" { default = "small" }\nresource "terraform_data" "a" { input = var.size }\n'
 
@@ -69,8 +69,25 @@ def test_an_edit_of_a_file_that_a_variable_names_is_planned(daemon, forge, given
 def test_line_endings_that_git_converts_start_a_run(daemon, forge):
     main = 'resource "terraform_data" "a" { input = file("run.sh") }\n'
     start(daemon, forge, {"envs/app/main.tf": main, "envs/app/run.sh": "one\ntwo\n"})
-    sha = forge.clone.push({".gitattributes": "*.sh text eol=crlf\n"})
-    run_of(daemon, "app", sha).expect("Needs Confirmation")
+    number, sha = forge.open("endings", {".gitattributes": "*.sh text eol=crlf\n"})
+    await_status(forge, sha, "success", "signalbox/app")
+    assert run_of(daemon, "app", sha).plan_json()["resource_changes"][0]["change"]["actions"] == ["update"]
+    run_of(daemon, "app", forge.merge(number, "merge")).expect("Needs Confirmation")
+
+
+def test_a_pull_request_that_is_merged_in_mid_plan_is_not_called_unaffected(daemon, forge, scratch):
+    wait = f"grep -q large main.tf || exit 0; cd {scratch}; touch planning; "
+    wait += "until test -e go; do sleep 0.05; done"
+    hook = f'hook "slow" {{\nwhen = "before_plan"\ncommand = "{wait}"\n}}\n'
+    start(daemon, forge, {"envs/app/main.tf": SIZED}, blocks=hook)
+    number, sha = forge.open("slow", {"envs/app/main.tf": SIZED.replace("small", "large")})
+    wait_for("the plan", (scratch / "planning").exists)
+    merged = forge.merge(number, "merge")
+    run = run_of(daemon, "app", merged)
+    (scratch / "go").touch()
+    run.expect("Needs Confirmation")
+    assert "No workspace is affected" not in await_comment(forge.comments, number, run.id)
+    assert "No workspace is affected" not in str(forge.statuses(sha))
 
 
 def test_a_mistyped_variable_fails(daemon):

@@ -160,7 +160,7 @@ impl Config {
 
     /// The block of a discovered workspace if its root were this one, as in a pull request.
     pub fn with_root(&self, name: &str, root: &Root) -> Option<WorkspaceConfig> {
-        let block = self.discover.get(&self.workspaces.get(name)?.discovery.as_ref()?.label)?;
+        let block = self.discover.get(&self.block_of(name)?.discovery.as_ref()?.label)?;
         let (name, root, presence) = (name.to_owned(), root.clone(), Presence::Present);
         let one = Discovered {
             name,

@@ -62,6 +62,11 @@ impl Priority {
 }
 
 impl Facts {
+    /// Whether a removed workspace accepts the run: a destroy, or the plan of a pull request that restores its root.
+    pub fn may_follow_removal(&self) -> bool {
+        self.destroy || self.cause == RunCause::PullRequest
+    }
+
     /// Returns every combination, for exhaustive tests. Task stages are either all enabled or all disabled.
     pub fn all() -> impl Iterator<Item = Self> {
         let tasks = [TaskStages::NONE, TaskStages::ALL];

@@ -24,6 +24,8 @@ const MAX_EARLIER: usize = 3;
 pub struct PlanningWorkspace<'a> {
     /// The workspace's name.
     pub name: &'a str,
+    /// Whether its root was deleted, so that only a pull request that restores it has anything to plan.
+    pub is_deleted: bool,
     /// The branch that the workspace tracks.
     pub branch: String,
     /// The workspace's pull request settings.
@@ -103,8 +105,10 @@ impl PullRequest {
         for (id, entry) in &mut plans {
             let is_affected = entry.is_requested
                 || analysis.map_or(entry.is_affected(), |analysis| analysis.affected.contains_key(id));
-            let Some(planning) =
-                observed.workspaces.get(id).filter(|planning| is_affected && planning.branch == self.base)
+            let has_root = |planning: &PlanningWorkspace<'_>| {
+                planning.branch == self.base && (!planning.is_deleted || self.roots.has_root(planning.name))
+            };
+            let Some(planning) = observed.workspaces.get(id).filter(|one| is_affected && has_root(one))
             else {
                 self.outdated.extend(entry.replace(Progress::Held(Hold::Unaffected)));
                 continue;

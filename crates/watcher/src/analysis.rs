@@ -22,8 +22,8 @@ impl PullRequests<'_> {
     ) -> Result<Analysis, Error> {
         let follows_base =
             |id| observed.workspaces.get(id).is_some_and(|planning| planning.branch == record.base);
-        let watches: Vec<_> =
-            self.repository.watches.values().filter(|watch| follows_base(&watch.workspace)).collect();
+        let watches = self.repository.planning_workspaces().map(|(watch, _)| watch);
+        let watches: Vec<_> = watches.filter(|watch| follows_base(&watch.workspace)).collect();
         let mut stamps = Stamps::default();
         let unknown =
             || Analysis { merge: Merge::Unknown, roots: record.roots.clone(), ..Analysis::default() };
@@ -70,7 +70,8 @@ impl PullRequests<'_> {
         let previous = previous_head(self.repository, record).await;
         for watch in watches {
             let proposal = analysis.roots.workspaces.get(&watch.name);
-            if proposal == Some(&Proposal::Dropped) || watch.is_proposed() && proposal.is_none() {
+            let is_absent = watch.is_proposed() || self.repository.retired.contains_key(&watch.workspace);
+            if proposal == Some(&Proposal::Dropped) || is_absent && !analysis.roots.has_root(&watch.name) {
                 continue;
             }
             let has_moved = |root: &config::Root| {

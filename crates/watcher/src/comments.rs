@@ -69,7 +69,7 @@ pub(crate) fn shows_notes(repository: &Repository, record: &PullRequest) -> bool
 
 /// `None` if the workspace does not plan the repository's pull requests.
 fn allows_comment(repository: &Repository, id: WorkspaceId) -> Option<bool> {
-    repository.reporting_settings(id).map(|config| config.comment)
+    repository.planning_workspace(id).map(|(_, config)| config.comment)
 }
 
 impl Comments {

@@ -169,6 +169,7 @@ impl PullRequests<'_> {
                 .collect();
             let planning = PlanningWorkspace {
                 name: &watch.name,
+                is_deleted: self.repository.retired.contains_key(&id),
                 branch: refs.resolve(&watch.reference)?.name.branch()?.to_owned(),
                 config,
                 inputs: Digest::of_json(&(

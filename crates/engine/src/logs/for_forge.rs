@@ -16,7 +16,8 @@ impl Context {
             return Ok(());
         }
         let registry = self.repositories.registry().await?;
-        let config = registry.repositories.values().find_map(|one| one.reporting_settings(run.workspace));
+        let config =
+            registry.repositories.values().find_map(|one| Some(one.planning_workspace(run.workspace)?.1));
         let environment = config.and_then(|config| config.environment.as_ref());
         let for_pull_requests: Vec<String> = environment
             .iter()

@@ -142,7 +142,6 @@ impl Builder<'_> {
                 .filter(|old| !config.workspaces.contains_key(*old));
             ids.get(name.as_str()).or_else(|| ids.get(old_name?)).copied()
         };
-        let without_runs = config::VcsConfig::default();
         for workspace in automated {
             let Some(id) = id_of(&workspace.name) else {
                 self.registry.incomplete = true;
@@ -161,30 +160,10 @@ impl Builder<'_> {
                 self.registry.timetables.insert(id, timetable);
             }
             let Some(git) = followed_source(workspace) else { continue };
-            let vcs = workspace.vcs.as_deref().unwrap_or(&without_runs);
-            let is_proposed = workspace.discovery.as_ref().is_some_and(|discovery| discovery.is_proposed);
-            let watch = Watch {
-                workspace: id,
-                name: workspace.name.clone(),
-                url: text::url::without_login(&git.url),
-                reference: git.reference.clone(),
-                tags: vcs.tags.clone(),
-                push: if vcs.push && !is_proposed { OnPush::Always } else { OnPush::Never },
-                supersede: vcs.supersede,
-                root: Some(Root {
-                    directory: workspace.working_directory.clone(),
-                    files: workspace.command_options.files(),
-                    patterns: vcs.paths.clone(),
-                    variables: variables(config, workspace),
-                }),
-                pull_requests: vcs.pull_requests.clone(),
-                overrides_features: workspace
-                    .command_options
-                    .terragrunt
-                    .then(|| overrides_features(config, workspace)),
-                discovery: workspace.discovery.clone(),
-            };
-            self.add_watch(Remote::of_config(config, git, Some(workspace)), watch);
+            self.add_watch(
+                Remote::of_config(config, git, Some(workspace)),
+                watch_of(config, workspace, git, id),
+            );
         }
         let removed =
             stored.iter().filter(|one| one.origin == Origin::ConfigFile && one.removed_at.is_some());
@@ -195,9 +174,9 @@ impl Builder<'_> {
                 |name: &String| ids.get(name.as_str()).or_else(|| removed.get(name.as_str())).copied();
             let upstream = block.depends_on.iter().filter_map(id_of);
             self.edges.extend(upstream.filter_map(|upstream| Some((id_of(name)?, upstream))));
-            if let (Some(config::Source::Git(git)), Some(vcs)) = (&block.source, &block.vcs) {
+            if let (Some(config::Source::Git(git)), Some(_)) = (&block.source, &block.vcs) {
                 let repository = self.repository(Remote::of_config(config, git, Some(block)), &git.reference);
-                repository.retired.extend(id_of(name).zip(vcs.pull_requests.clone()));
+                repository.retired.extend(id_of(name).map(|id| (id, watch_of(config, block, git, id))));
             }
         }
         for set in config.policy_sets.values() {
@@ -385,4 +364,32 @@ fn overrides_features(config: &Config, workspace: &config::WorkspaceConfig) -> b
         .flat_map(|set| set.environment.keys().chain(set.sensitive_environment.keys()));
     let mut names = workspace.environment.keys().chain(workspace.sensitive_environment.keys()).chain(of_sets);
     names.any(|name| name.ends_with("_FEATURE"))
+}
+
+fn watch_of(
+    config: &Config,
+    block: &config::WorkspaceConfig,
+    git: &config::GitSource,
+    id: WorkspaceId,
+) -> Watch {
+    let without_runs = config::VcsConfig::default();
+    let vcs = block.vcs.as_deref().unwrap_or(&without_runs);
+    Watch {
+        workspace: id,
+        name: block.name.clone(),
+        url: text::url::without_login(&git.url),
+        reference: git.reference.clone(),
+        tags: vcs.tags.clone(),
+        push: if vcs.push && !block.is_proposed() { OnPush::Always } else { OnPush::Never },
+        supersede: vcs.supersede,
+        root: Some(Root {
+            directory: block.working_directory.clone(),
+            files: block.command_options.files(),
+            patterns: vcs.paths.clone(),
+            variables: variables(config, block),
+        }),
+        pull_requests: vcs.pull_requests.clone(),
+        overrides_features: block.command_options.terragrunt.then(|| overrides_features(config, block)),
+        discovery: block.discovery.clone(),
+    }
 }

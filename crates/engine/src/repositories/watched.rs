@@ -79,8 +79,8 @@ pub struct Repository {
     pub forge: Option<Arc<dyn ForgeApi>>,
     /// The workspaces that follow it.
     pub watches: BTreeMap<WorkspaceId, Watch>,
-    /// The settings of its deleted roots, whose plans and destroy runs pull requests still report.
-    pub retired: BTreeMap<WorkspaceId, PullRequestConfig>,
+    /// Its deleted roots. Pull requests report their destroy runs, and plan them if they restore them.
+    pub retired: BTreeMap<WorkspaceId, Watch>,
     /// The registry modules that its tags publish, by name.
     pub modules: BTreeMap<String, ModuleConfig>,
     /// The blocks that discover workspaces in it.
@@ -132,9 +132,10 @@ impl Repository {
         Ok(triggers.with_values(root, &with_texts))
     }
 
-    /// The workspaces that plan pull requests.
+    /// The workspaces that plan pull requests, even after their roots were deleted.
     pub fn planning_workspaces(&self) -> impl Iterator<Item = (&Watch, &PullRequestConfig)> {
-        self.watches.values().filter_map(|watch| Some((watch, watch.pull_requests.as_ref()?)))
+        let all = self.watches.values().chain(self.retired.values());
+        all.filter_map(|watch| Some((watch, watch.pull_requests.as_ref()?)))
     }
 
     /// Whether any workspace, or any that a pull request may add, plans pull requests.
@@ -151,23 +152,18 @@ impl Repository {
 
     /// `None` if the workspace does not plan this repository's pull requests.
     pub fn planning_workspace(&self, workspace: WorkspaceId) -> Option<(&Watch, &PullRequestConfig)> {
-        let watch = self.watches.get(&workspace)?;
+        let watch = self.watches.get(&workspace).or_else(|| self.retired.get(&workspace))?;
         Some((watch, watch.pull_requests.as_ref()?))
     }
 
     /// Whether comments can plan this workspace, and confirm its plans.
     pub fn takes_commands_for(&self, workspace: WorkspaceId) -> bool {
-        self.reporting_settings(workspace).is_some_and(|config| config.takes_commands)
+        self.planning_workspace(workspace).is_some_and(|(_, config)| config.takes_commands)
     }
 
     /// Whether that is so for any workspace, or any that a pull request may add.
     pub fn takes_commands(&self) -> bool {
-        self.pull_request_settings().chain(self.retired.values()).any(|config| config.takes_commands)
-    }
-
-    /// The settings with which pull requests report a workspace, even after its root was deleted.
-    pub fn reporting_settings(&self, workspace: WorkspaceId) -> Option<&PullRequestConfig> {
-        self.planning_workspace(workspace).map(|(_, config)| config).or_else(|| self.retired.get(&workspace))
+        self.pull_request_settings().any(|config| config.takes_commands)
     }
 }
 

@@ -52,17 +52,22 @@ impl WorkspaceSettings {
         workspace: &Workspace,
         proposal: Option<&Proposal>,
     ) -> Result<Settings, Refusal> {
-        let settings = self.for_new_run(workspace).await?;
+        let current = self.for_new_run(workspace).await;
+        let is_retired = self.is_retired(workspace);
         let is_current = |root: &&config::Root| {
+            let has_root = |one: &Discovered| one.root == **root && !is_retired;
             self.derived
                 .borrow()
                 .workspaces
                 .values()
-                .any(|all| all.get(&workspace.name).is_some_and(|one| one.root == **root))
+                .any(|all| all.get(&workspace.name).is_some_and(has_root))
         };
         let Some(root) = proposal.and_then(Proposal::root).filter(|root| !is_current(root)) else {
-            return Ok(settings);
+            return current;
         };
+        if !is_retired {
+            current?;
+        }
         let block = self.config().with_root(&workspace.name, root);
         let block = block.ok_or_else(|| {
             Refusal::Conflict(format!("the block of {} is invalid for {}", workspace.name, root.id))

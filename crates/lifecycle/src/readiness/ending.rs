@@ -119,8 +119,9 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, standing: &St
         }
     }
     match (workspace.removal, run.relations.blockers.first()) {
-        // A removed workspace accepts destroy runs.
-        (Some(removal), _) if is_pending && !(run.facts.destroy && run.created_at > removal.at) => {
+        (Some(removal), _)
+            if is_pending && !(run.facts.may_follow_removal() && run.created_at > removal.at) =>
+        {
             Some(Ending::Removed)
         }
         (Some(removal), _) if state.waits_for_person() && !removal.has_approver => Some(Ending::NoApprover),

@@ -138,7 +138,8 @@ impl Store {
 
 async fn create(tx: &mut Tx, new: NewRun, progress: Vec<TrackedWrite>) -> Result<Run, Error> {
     let workspace = sql::workspaces::by_id(tx.sql(), new.workspace).await?;
-    if workspace.removed_at.is_some() && !(new.facts.destroy && workspace.origin == crate::Origin::ConfigFile)
+    if workspace.removed_at.is_some()
+        && !(new.facts.may_follow_removal() && workspace.origin == crate::Origin::ConfigFile)
     {
         return Err(Error::WorkspaceRemoved(workspace.name));
     }

@@ -132,7 +132,7 @@ impl Tracked for UnitDependencies {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Proposal {
-    /// It adds this root.
+    /// It adds this root, or restores it.
     Added(Root),
     /// It moves the root, or changes its settings.
     Changed(Root),
@@ -171,6 +171,11 @@ pub struct Proposals {
 }
 
 impl Proposals {
+    /// Whether the pull request adds, restores or changes the root of this workspace.
+    pub fn has_root(&self, workspace: &str) -> bool {
+        self.workspaces.get(workspace).and_then(Proposal::root).is_some()
+    }
+
     /// Whether the pull request changes nothing about discovery.
     pub fn is_empty(&self) -> bool {
         self.workspaces.is_empty() && !self.has_notes()

@@ -45,7 +45,11 @@ impl Order<'_> {
         let mut chosen = Vec::from_iter(listed.iter().map(|(id, entry)| (**id, entry.workspace.as_str())));
         if !names.is_empty() {
             let find = |name: &'a String| {
-                let mut all = self.of.repository.planning_workspaces();
+                let is_deleted = |id| self.of.repository.retired.contains_key(id);
+                let all = self.of.repository.planning_workspaces();
+                let mut all = all.filter(|(watch, _)| {
+                    !is_deleted(&watch.workspace) || self.record.roots.has_root(&watch.name)
+                });
                 let found = all.find(|(watch, config)| config.comment && watch.name == *name);
                 found.map(|(watch, _)| (watch.workspace, name.as_str())).ok_or_else(|| {
                     Refused::UnknownWorkspace(

@@ -219,6 +219,9 @@ impl<'a> Proposer<'a> {
                         .push(note(format!("the merge removes {name}, and leaves its resources in place")));
                     Proposal::Dropped
                 }
+                _ if settings.is_some() && repository.retired.values().any(|watch| watch.name == *name) => {
+                    Proposal::Added(one.root.clone())
+                }
                 (None | Some(Presence::Proposed), _) if one.renamed_from.is_none() && settings.is_some() => {
                     if settings.is_some_and(|settings| record.provenance().hold(settings, false).is_some()) {
                         errors.push(note("an untrusted pull request gets no new workspace; push its commits to a trusted branch".to_owned()));
