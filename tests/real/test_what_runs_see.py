@@ -230,6 +230,15 @@ def test_backups_and_other_sources_are_not_readable(place, daemon, tmp_path):
     assert files_read(daemon.run("dev")) == {"own.txt"}
 
 
+def test_a_hidden_file_is_not_taken_for_an_empty_one(place, daemon):
+    write_files(place.account.home, IDENTITIES)
+    reader = {"main.tf": 'output "token" { value = file(pathexpand("~/.vault-token")) }'}
+    daemon.workspace("app", reader, **place.settings)
+    place.start()
+    failed = daemon.run("app", "--auto-apply").expect("Plan Errored")
+    assert "permission denied" in " ".join(failed.text().replace("│", "").split())
+
+
 def test_many_sources_are_hidden_together(daemon):
     for number in range(40):
         other = daemon.workspace(f"other-{number}", {"main.tf": "# other"})

@@ -95,7 +95,7 @@ pub(super) fn build(confinement: &Confinement, links: &BTreeMap<PathBuf, PathBuf
                 covers.push(path);
                 cover(path)
             }
-            (View::Hidden, _) => mount_bind("/dev/null", path).map_err(Into::into),
+            (View::Hidden, _) => cover_file(path),
             (View::ReadOnly, _) => bind(&source, path).and_then(|()| make_read_only(path)),
             (View::Writable | View::Replaced, _) => bind(&source, path),
         };
@@ -174,6 +174,12 @@ fn cover(directory: &Path) -> io::Result<()> {
     Ok(mount("none", directory, "tmpfs", NO_PRIVILEGES, Some(c"mode=0755,size=64k"))?)
 }
 
+/// Not even root can open a device on a `nodev` mount. An empty file would be taken for the real one.
+fn cover_file(file: &Path) -> io::Result<()> {
+    mount_bind("/dev/null", file)?;
+    remount(file, MountFlags::NODEV)
+}
+
 fn bind(source: &File, target: &Path) -> io::Result<()> {
     refuse_links(target)?;
     if source.metadata()?.is_dir() {
@@ -194,10 +200,17 @@ fn relocate(Relocation { from, to }: &Relocation, views: &BTreeMap<&Path, View>)
 }
 
 fn make_read_only(mount_point: &Path) -> io::Result<()> {
+    remount(mount_point, MountFlags::empty())
+}
+
+/// Makes a mount read-only, and adds `flags`.
+fn remount(mount_point: &Path, mut flags: MountFlags) -> io::Result<()> {
     // A remount clears omitted flags, which is not permitted in a user namespace.
     let current = rustix::fs::statvfs(mount_point)?.f_flag;
-    let mut flags = MountFlags::BIND | MountFlags::RDONLY | MountFlags::NOSUID;
-    flags.set(MountFlags::NODEV, current.contains(StatVfsMountFlags::NODEV));
+    flags |= MountFlags::BIND | MountFlags::RDONLY | MountFlags::NOSUID;
+    if current.contains(StatVfsMountFlags::NODEV) {
+        flags |= MountFlags::NODEV;
+    }
     flags.set(MountFlags::NOEXEC, current.contains(StatVfsMountFlags::NOEXEC));
     Ok(mount_remount(mount_point, flags, "")?)
 }
