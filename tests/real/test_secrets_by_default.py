@@ -57,6 +57,23 @@ def test_a_comparison_of_states_shows_the_region_and_never_the_key(daemon):
     assert "Hd72nBv5tRc9" not in shown
 
 
+def test_the_outputs_of_an_older_state_keep_a_former_secret(daemon):
+    access = with_reader(daemon)
+    main = 'variable "key" {}\noutput "url" { value = "db://app:${var.key}@host" }\n'
+    main += 'output "zone" { value = "eu" }\n'
+    daemon.workspace("app", {"main.tf": main}, access=access, sensitive_variables={"key": "Zq81xKw0pLm3"})
+    daemon.start()
+    daemon.apply("app")
+    [first] = daemon.json("state", "history", "app")["states"]
+    for number in (1, 2):
+        daemon.workspace("app", {"main.tf": f'output "url" {{ value = {number} }}'}, access=access)
+        daemon.restart()
+        daemon.apply("app")
+    outputs = call(daemon, "rita", f"state-versions/{first['id']}/outputs")
+    shown = {one["attributes"]["name"]: one["attributes"]["value"] for one in outputs}
+    assert shown == {"url": None, "zone": "eu"}
+
+
 def test_git_ignores_the_data_directory(daemon):
     daemon.workspace("app", {"main.tf": 'resource "terraform_data" "a" {}'})
     daemon.start()

@@ -207,14 +207,25 @@ impl Reader {
         }
     }
 
-    /// Reads a state's outputs. An output that contains a workspace secret is marked sensitive, even if the
+    /// Reads a state's outputs. An output that contains a current or former secret is marked sensitive, even if the
     /// configuration does not mark it.
     pub(crate) async fn outputs(&self, version: &StateVersion) -> Result<Vec<StateOutput>> {
         let workspace = self.api.store().workspace(version.workspace).await?;
         if version.meta.is_encrypted() {
             return Ok(self.recorded_outputs(&workspace, Some(version.id)).await?.unwrap_or_default());
         }
-        self.outputs_in(&workspace, self.content(version)?, version.size).await
+        let mut outputs = self.outputs_in(&workspace, self.content(version)?, version.size).await?;
+        let former = Box::pin(self.api.engine().former_secrets(&workspace, &[version])).await?;
+        if former.are_all && former.mask.is_none() {
+            return Ok(outputs);
+        }
+        let mark = move || {
+            let has_secret =
+                |value: &str| !former.are_all || former.mask.iter().any(|mask| mask.is_in(value));
+            outputs.iter_mut().for_each(|output| output.sensitive |= has_secret(output.value.get()));
+            outputs
+        };
+        Ok(async_util::blocking(mark).await)
     }
 
     /// The outputs to include in another document, which must stay readable if the state is invalid.
