@@ -17,7 +17,7 @@ const MAX_RUNS: u32 = 20;
 fn client() -> Option<Client> {
     let set = |name| std::env::var(name).ok().filter(|value: &String| !value.is_empty());
     let kept = Credentials::read().unwrap_or_default();
-    let address = set("SIGNALBOX_ADDRESS").or_else(|| kept.address.clone());
+    let address = set("SIGNALBOX_ADDRESS").or_else(|| kept.address());
     let address = address.unwrap_or_else(|| DEFAULT_ADDRESS.to_owned());
     let token = set("SIGNALBOX_TOKEN").or_else(|| kept.token(&address).map(str::to_owned))?;
     Client::new(&address, &token).ok()

@@ -26,13 +26,13 @@ impl Context {
 }
 
 /// Resolves the daemon's address and the user's token for it.
-pub(crate) fn daemon(global: &Global) -> Result<(String, String), Failure> {
+pub fn daemon(global: &Global) -> Result<(String, String), Failure> {
     // Explicit values take precedence, and work even if the credentials file is unreadable.
     let kept = match (global.address(), global.token()) {
         (Some(address), Some(token)) => return Ok((address, token)),
         _ => Credentials::read()?,
     };
-    let address = global.address().or_else(|| kept.address.clone());
+    let address = global.address().or_else(|| kept.address());
     let address = address.unwrap_or_else(|| DEFAULT_ADDRESS.to_owned());
     let token = global.token().or_else(|| kept.token(&address).map(str::to_owned)).ok_or_else(|| {
         Failure::usage(

@@ -18,7 +18,10 @@ pub(crate) const DEFAULT_ADDRESS: &str = "http://127.0.0.1:8080";
 pub struct Credentials {
     /// The default daemon, set by the last login.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub address: Option<String>,
+    address: Option<String>,
+    /// The daemons that `init` has set up since the last login, by the directories of their config files.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    directories: BTreeMap<String, OwnDaemon>,
     /// Logins by daemon address.
     #[serde(default)]
     daemons: BTreeMap<String, Login>,
@@ -27,6 +30,14 @@ pub struct Credentials {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Login {
     token: String,
+}
+
+/// It has its own token, because two such daemons may take turns at one address.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct OwnDaemon {
+    address: String,
+    #[serde(flatten)]
+    login: Login,
 }
 
 impl std::fmt::Debug for Login {
@@ -77,13 +88,38 @@ impl Credentials {
         serde_json::from_str(&text).map_err(|error| broken(error.to_string()))
     }
 
-    /// The token for this daemon.
-    pub fn token(&self, address: &str) -> Option<&str> {
-        self.daemons.get(key(address)).map(|login| login.token.as_str())
+    fn of_working_directory(&self) -> Option<&OwnDaemon> {
+        std::env::current_dir()
+            .ok()?
+            .ancestors()
+            .find_map(|directory| self.directories.get(directory.to_str()?))
     }
 
-    /// Stores a token, and makes its daemon the default.
+    /// The daemon that commands use by default in the working directory.
+    pub fn address(&self) -> Option<String> {
+        self.of_working_directory().map(|own| &own.address).or(self.address.as_ref()).cloned()
+    }
+
+    /// The token for this daemon.
+    pub fn token(&self, address: &str) -> Option<&str> {
+        let own = self.of_working_directory().filter(|own| own.address == key(address));
+        own.map(|own| &own.login).or_else(|| self.daemons.get(key(address))).map(|login| login.token.as_str())
+    }
+
+    /// Stores a token, and makes its daemon the default everywhere.
     pub fn insert(&mut self, address: &str, token: &str) {
+        self.directories.clear();
+        self.make_default(address, token);
+    }
+
+    /// Stores a new daemon's token, and makes it the default, except in the directories of other such daemons.
+    pub fn insert_for(&mut self, directory: &Path, address: &str, token: &str) {
+        let own = OwnDaemon { address: key(address).to_owned(), login: Login { token: token.to_owned() } };
+        self.directories.insert(directory.display().to_string(), own);
+        self.make_default(address, token);
+    }
+
+    fn make_default(&mut self, address: &str, token: &str) {
         self.address = Some(key(address).to_owned());
         self.daemons.insert(key(address).to_owned(), Login { token: token.to_owned() });
     }
@@ -93,6 +129,7 @@ impl Credentials {
         if self.address.as_deref() == Some(key(address)) {
             self.address = None;
         }
+        self.directories.retain(|_, own| own.address != key(address));
         self.daemons.remove(key(address)).is_some()
     }
 

@@ -166,6 +166,6 @@ fn with_daemon(
 fn resolve_address(named: Option<String>, global: &Global) -> Result<String, Failure> {
     match named.or_else(|| global.address()) {
         Some(address) => Ok(address),
-        None => Ok(Credentials::read()?.address.unwrap_or_else(|| DEFAULT_ADDRESS.to_owned())),
+        None => Ok(Credentials::read()?.address().unwrap_or_else(|| DEFAULT_ADDRESS.to_owned())),
     }
 }

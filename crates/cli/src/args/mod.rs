@@ -31,7 +31,8 @@ use sentinel::SentinelCommand;
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Global options")]
 pub struct Global {
-    /// Address of the daemon. Default: SIGNALBOX_ADDRESS, else your last login, else http://127.0.0.1:8080
+    /// Address of the daemon. Default: SIGNALBOX_ADDRESS, else the one that `init` set up in this directory, else your last
+    /// login, else http://127.0.0.1:8080
     #[arg(long, global = true, value_name = "URL", value_hint = ValueHint::Url)]
     address: Option<String>,
     /// Your token. Default: SIGNALBOX_TOKEN, else the one saved by `signalbox login`. Prefer those, because other users

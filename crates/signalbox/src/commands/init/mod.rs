@@ -104,8 +104,11 @@ pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
 
     let address = format!("http://{listen}");
     let mut credentials = Credentials::read()?;
-    let before = credentials.address.clone().filter(|before| *before != address);
-    credentials.insert(&address, &own_token);
+    let before = credentials.address().filter(|before| *before != address);
+    let file = path
+        .canonicalize()
+        .map_err(|error| Failure::Local(format!("can't read {}: {error}", path.display())))?;
+    credentials.insert_for(file.parent().unwrap_or(&file), &address, &own_token);
     let kept_in = credentials.write()?;
     if output.json {
         let workspaces: Vec<_> = workspaces.iter().map(|workspace| &workspace.name).collect();
