@@ -23,6 +23,22 @@ def test_a_second_repository_of_the_same_name_gets_its_own_data(daemon, tmp_path
     assert directories[0] != directories[1]
 
 
+def test_commands_in_the_first_repository_still_go_to_its_daemon(daemon, tmp_path):
+    daemon.start()
+    for project, port in (("shop", 1), ("blog", 2)):
+        write_files(tmp_path / project, {"net/main.tf": SIZED})
+        execute("signalbox", "init", "--listen", f"127.0.0.1:{port}", cwd=tmp_path / project, env=daemon.env)
+
+    def status(directory, **expected):
+        return execute("signalbox", "status", cwd=tmp_path / directory, env=daemon.env, **expected).stderr
+
+    assert "127.0.0.1:1" in status("shop/net", status=None)
+    assert "127.0.0.1:2" in status("blog", status=None)
+    assert "127.0.0.1:2" in status(".", status=None)
+    daemon.cli("login", daemon.url)
+    status("shop/net")
+
+
 @pytest.fixture
 def forge(daemon, tmp_path):
     with closing(start_forge("github", tmp_path / "forge")) as forge:
@@ -45,21 +61,45 @@ def test_a_workspace_with_its_own_paths_keeps_the_defaults_of_vcs(daemon, forge)
     assert run_of(daemon, "app", sha).plan_json()["resource_changes"][0]["change"]["actions"] == ["delete"]
 
 
-@pytest.mark.parametrize("given", ["file", "setting", "module"])
+def test_a_workspaces_own_block_turns_on_the_plans_that_the_defaults_turn_off(daemon, forge):
+    daemon.extra_config += "workspace_defaults {\nvcs {\npush = true\npull_requests { plan = false }\n}\n}\n"
+    start(daemon, forge, monorepo("app"))
+    _, sha = forge.open("edit", {"envs/app/main.tf": root("large")})
+    await_status(forge, sha, "success", "signalbox/app")
+
+
+@pytest.mark.parametrize("given", ["file", "setting", "module", "set", "api", "provider"])
 def test_an_edit_of_a_file_that_a_variable_names_is_planned(daemon, forge, given):
     reads = 'variable "users_file" {}\nresource "terraform_data" "a" { input = file(var.users_file) }\n'
     path, settings = "../../shared/users.txt", {}
     files = {"shared/users.txt": "ada", "envs/app/main.tf": reads}
-    if given == "setting":
+    if given == "provider":
+        files["envs/app/main.tf"] = (
+            'variable "users_file" {}\ndata "local_file" "a" { filename = var.users_file }\n'
+        )
+        files["envs/app/main.tf"] += 'output "users" { value = data.local_file.a.content }\n'
+    if given in ("setting", "provider"):
         settings = {"variables": {"users_file": path}}
+    elif given == "set":
+        files["envs/app/main.tf"] = reads.replace("(var.users_file)", '("${path.module}/${var.users_file}")')
+        daemon.extra_config += (
+            f'variable_set "all" {{\nglobal = true\nvariables = {{ users_file = "{path}" }}\n}}\n'
+        )
+    elif given == "api":
+        files["envs/app/main.tf"] = reads.replace("{}", '{ default = "main.tf" }')
     else:
         files["envs/app/terraform.tfvars"] = f'users_file = "{path}"\n'
     if given == "module":
         call = 'module "users" {\nsource = "../../modules/users"\nusers_file = var.users_file\n}\n'
         files |= {"modules/users/main.tf": reads, "envs/app/main.tf": 'variable "users_file" {}\n' + call}
     start(daemon, forge, files, **settings)
+    if given == "api":
+        daemon.cli("variable-set", "create", "all", "--global")
+        daemon.cli("variable", "set", "users_file", path, "--variable-set", "all")
 
-    _, other = forge.open("unrelated", {"shared/notes.txt": "x"})
+    _, other = forge.open(
+        "unrelated", {"other/main.tf" if given in ("set", "api") else "shared/notes.txt": ""}
+    )
     await_status(forge, other, "success", description="No workspace is affected")
     number, sha = forge.open("users", {"shared/users.txt": "ada bob"})
     await_status(forge, sha, "success", "signalbox/app")
@@ -95,6 +135,7 @@ def test_a_mistyped_variable_fails(daemon):
     daemon.start()
     result = daemon.cli("run", "start", "app", "--var", "sise=large", "--auto-apply", "--follow", status=1)
     assert "sise" in result.stdout + result.stderr
+    assert daemon.run("app", "--var", "sise=large").expect("Plan Errored").show()["error"].endswith("block")
     assert daemon.json("state", "history", "app")["states"] == []
 
 

@@ -192,9 +192,9 @@ impl Admin {
         }
         let new = self.apply_variable_change(None, change).await?;
         let name = Some(new.object_name());
-        self.create_object(Object::new(organization, parent, name, new, self.engine.now()))
-            .await
-            .map_err(map_key_conflict)
+        let created =
+            self.create_object(Object::new(organization, parent, name, new, self.engine.now())).await;
+        created.map_err(map_key_conflict).inspect(|variable| self.note_variable(variable))
     }
 
     /// Updates a variable.
@@ -215,7 +215,15 @@ impl Admin {
             (object.name, object.data) = (Some(changed.object_name()), changed);
             Ok(())
         };
-        self.update_object(variable.id, change).await.map_err(map_key_conflict)
+        let changed = self.update_object(variable.id, change).await;
+        changed.map_err(map_key_conflict).inspect(|variable| self.note_variable(variable))
+    }
+
+    /// A set's variable can change which files a workspace reads.
+    fn note_variable(&self, variable: &Object<Variable>) {
+        if variable.parent.parse::<VariableSetId>().is_ok() {
+            self.port().invalidate_automation();
+        }
     }
 
     /// Applies and validates `change`, storing a sensitive value as a blob.

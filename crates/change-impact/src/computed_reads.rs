@@ -1,10 +1,10 @@
 //! Follows the values of a root's variables to the files that its modules read.
 
-use module_reader::{Arguments, ModuleSource, Values, instance};
+use module_reader::{Arguments, ModuleSource, PathKind, PathUse, Values, instance};
 use terragrunt::Files as _;
 
 use crate::relative_path::RelativePath;
-use crate::tree::{Tree, contents_prefix, parent};
+use crate::tree::{Read, Tree, contents_prefix, parent};
 
 /// How many instances of modules are evaluated for one root.
 const MAX_INSTANCES: usize = 1000;
@@ -12,9 +12,8 @@ const MAX_INSTANCES: usize = 1000;
 /// The paths that are read, relative to the working directory.
 #[derive(Default)]
 pub(crate) struct ComputedReads {
-    /// Each with the configuration file that reads it.
-    pub(crate) paths: Vec<(RelativePath, String)>,
-    /// A configuration file that reads a path whose start stays unknown.
+    pub(crate) paths: Vec<Read>,
+    /// A configuration file that reads a path that may be anywhere.
     pub(crate) unknown: Option<String>,
 }
 
@@ -54,11 +53,17 @@ pub(crate) fn of(tree: &Tree, directory: &str, arguments: Arguments) -> Computed
             found.unknown = names.first().map(|name| (*name).to_owned()).or(found.unknown);
             break;
         };
-        for (file, text) in evaluated.reads {
-            if text.starts_with('*') {
-                found.unknown.get_or_insert_with(|| names[file].to_owned());
+        for PathUse { file, kind, text } in evaluated.paths {
+            let by = names[file].to_owned();
+            let may_be_directory = kind == PathKind::Argument;
+            // What follows a module's directory can lead out of it.
+            let is_anywhere = text.starts_with('*')
+                || text.strip_suffix("/**").is_some_and(|start| start == "." || start == call.0);
+            if is_anywhere && !may_be_directory {
+                found.unknown.get_or_insert_with(|| by.clone());
             }
-            found.paths.extend(RelativePath::parse(&text).map(|path| (path, names[file].to_owned())));
+            let read = RelativePath::parse(&text).map(|path| Read { path, may_be_directory, by });
+            found.paths.extend(read.filter(|read| !may_be_directory || read.is_trigger()));
         }
         for (name, arguments) in evaluated.calls {
             let sources = files.iter().flat_map(|file| &file.calls).filter(|one| one.name == name);

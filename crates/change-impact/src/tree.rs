@@ -55,7 +55,7 @@ pub(crate) struct Read {
 }
 
 impl Read {
-    fn is_trigger(&self) -> bool {
+    pub(crate) fn is_trigger(&self) -> bool {
         let RelativePath { literal, wildcard, .. } = &self.path;
         let leaves_directory = literal.split('/').any(|name| name == "..");
         if self.may_be_directory {
@@ -229,6 +229,7 @@ impl Tree {
             reads.unknown = Some(names[file].to_owned());
             uses
         });
+        reads.needs_values = files.iter().any(|file| file.passes_variable_as_path);
         for PathUse { file, kind, text } in uses {
             let by = names[file].to_owned();
             let is_open = text.starts_with("**") && !text.contains(MODULE_DIRECTORY);

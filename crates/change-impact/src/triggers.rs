@@ -215,15 +215,8 @@ impl<'r> Triggers<'r> {
         let arguments =
             computed_reads::arguments(tree, &root.directory, &root.files, root.variables.as_ref());
         let found = computed_reads::of(tree, directory, arguments);
-        for (RelativePath { literal, wildcard, .. }, by) in found.paths {
-            let scope = wildcard.map_or(Scope::File, Scope::Matches);
-            self.add(
-                tree,
-                (directory, &literal),
-                scope,
-                &format!("a path that {by} reads"),
-                Some(WORKING_DIRECTORY),
-            );
+        for read in &found.paths {
+            self.add_read(tree, directory, read, WORKING_DIRECTORY);
         }
         self.unknown_read = found.unknown.map(|file| format!("{file} reads a path that only a plan knows"));
         self
@@ -294,15 +287,18 @@ impl<'r> Triggers<'r> {
         if let Some(file) = &reads.unknown {
             self.unknown.get_or_insert_with(|| format!("{file} has a path that is too complex to follow"));
         }
-        for Read { path, may_be_directory, by } in &reads.paths {
-            let base = if path.from_module { base } else { runs_in };
-            let (scope, verb) = match &path.wildcard {
-                Some(wildcard) => (Scope::Matches(wildcard.clone()), "may read"),
-                None if *may_be_directory => (Scope::Contents, "names"),
-                None => (Scope::File, "reads"),
-            };
-            self.add(tree, (base, &path.literal), scope, &format!("a path that {by} {verb}"), Some(from));
+        for read in &reads.paths {
+            self.add_read(tree, if read.path.from_module { base } else { runs_in }, read, from);
         }
+    }
+
+    fn add_read(&mut self, tree: &Tree, base: &str, Read { path, may_be_directory, by }: &Read, from: usize) {
+        let (scope, verb) = match &path.wildcard {
+            Some(wildcard) => (Scope::Matches(wildcard.clone()), "may read"),
+            None if *may_be_directory => (Scope::Contents, "names"),
+            None => (Scope::File, "reads"),
+        };
+        self.add(tree, (base, &path.literal), scope, &format!("a path that {by} {verb}"), Some(from));
     }
 
     fn add(

@@ -5,7 +5,7 @@ use hcl_reader::native::INVALID_TEMPLATE;
 use hcl_reader::{Block, Body};
 
 use crate::backend::Backend;
-use crate::hints::{may_name_path, may_read_files, reads_state};
+use crate::hints::{may_name_path, may_read_files, reads_state, takes_variable_as_path};
 use crate::source::{ModuleCall, Source, calls};
 use crate::variables::Variable;
 
@@ -28,6 +28,8 @@ pub struct ModuleFile {
     pub has_hidden_reads: bool,
     /// Whether it has a data source that reads a state.
     pub reads_states: bool,
+    /// Whether it may give a provider a path that a variable has.
+    pub passes_variable_as_path: bool,
     /// The text of the blocks that evaluation needs: local values, module calls, state reads, and whatever may contain a path.
     pub(crate) retained: String,
     pub(crate) names_paths: bool,
@@ -57,7 +59,12 @@ impl ModuleFile {
             file.add(block);
             // The source of a local module is a path too, but needs no evaluation.
             let skipped = (block.kind.as_str() == "module").then_some("source");
-            let (names_paths, reads_states) = (names_paths(&block.body, skipped, text), reads_state(block));
+            let names_paths = has_attribute(&block.body, skipped, &|one| may_name_path(one, text));
+            let reads_states = reads_state(block);
+            file.passes_variable_as_path |= names_paths
+                && has_attribute(&block.body, skipped, &|one| {
+                    takes_variable_as_path(one.name.as_str(), &text[one.value.span.clone()])
+                });
             if names_paths || reads_states || ["locals", "module"].contains(&block.kind.as_str()) {
                 file.retained.extend([&text[block.kind.span.start..end], "\n"]);
             }
@@ -84,9 +91,11 @@ impl ModuleFile {
     }
 }
 
-fn names_paths(body: &Body<'_>, skipped: Option<&str>, text: &str) -> bool {
-    body.attributes
-        .iter()
-        .any(|attribute| Some(attribute.name.as_str()) != skipped && may_name_path(attribute, text))
-        || body.blocks.iter().any(|block| names_paths(&block.body, None, text))
+fn has_attribute(
+    body: &Body<'_>,
+    skipped: Option<&str>,
+    is_wanted: &dyn Fn(&hcl_reader::Attribute<'_>) -> bool,
+) -> bool {
+    body.attributes.iter().any(|attribute| Some(attribute.name.as_str()) != skipped && is_wanted(attribute))
+        || body.blocks.iter().any(|block| has_attribute(&block.body, None, is_wanted))
 }

@@ -34,5 +34,13 @@ pub(crate) fn may_name_path(attribute: &Attribute<'_>, text: &str) -> bool {
     let (name, text) = (attribute.name.as_str(), &text[attribute.value.span.clone()]);
     let is_literal = matches!(attribute.value.kind, hcl_reader::Kind::String(_));
     let has_path = ["../", "/..", "path.", "dirname("].iter().any(|part| text.contains(part));
-    name != "description" && (has_path || !is_literal && may_read_files(text))
+    name != "description"
+        && (has_path || !is_literal && may_read_files(text) || takes_variable_as_path(name, text))
+}
+
+/// Whether an argument's name says that it is a local path, and its expression may get that from a variable.
+pub(crate) fn takes_variable_as_path(name: &str, expression: &str) -> bool {
+    let is_path = ["chart", "filename", "source"].contains(&name)
+        || ["_dir", "_file", "_path"].iter().any(|end| name.ends_with(end));
+    is_path && ["var.", "local.", "each."].iter().any(|start| expression.contains(start))
 }

@@ -1,12 +1,12 @@
 //! The files that one instance of a module reads, given the values of its variables.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 
 use hcl_eval::{Evaluator, Map, Value, constants};
 
 use crate::file::ModuleFile;
 use crate::module::Joined;
-use crate::paths::{Collector, PathKind, visit};
+use crate::paths::{Collector, PathUse, visit};
 use crate::source::{Source, Values};
 
 /// What each variable of a module may be.
@@ -48,8 +48,8 @@ impl Arguments {
 /// What an instance of a module reads and calls.
 #[derive(Debug, Default)]
 pub struct Instance {
-    /// The index of each file that reads a path, and that path from the working directory, with `*` and `**` for unknown text.
-    pub reads: BTreeSet<(usize, String)>,
+    /// The paths that it uses, from the working directory.
+    pub paths: Vec<PathUse>,
     /// The name and the arguments of each instance of its module calls.
     pub calls: Vec<(String, Arguments)>,
 }
@@ -80,6 +80,8 @@ pub fn instance(files: &[&ModuleFile], directory: &str, arguments: &Arguments) -
             None => call(evaluator.body(&block.body, |_| true)),
         }
     }
-    let uses = evaluator.host.finish()?.into_iter().filter(|(_, kind, _)| *kind != PathKind::Argument);
-    Some(Instance { reads: uses.map(|(offset, _, text)| (joined.file_at(offset), text)).collect(), calls })
+    let uses = evaluator.host.finish()?.into_iter();
+    let paths =
+        uses.map(|(offset, kind, text)| PathUse { file: joined.file_at(offset), kind, text }).collect();
+    Some(Instance { paths, calls })
 }

@@ -118,8 +118,10 @@ impl PullRequests<'_> {
     fn trigger_settings(&self, observed: &Observed<'_>) -> Digest {
         let settings = self.repository.watches.iter().filter(|(_, watch)| !watch.is_proposed()).filter_map(
             |(id, watch)| {
-                let root =
-                    watch.root.as_ref().map(|root| (&root.directory, &root.files, root.patterns.as_slice()));
+                let root = watch
+                    .root
+                    .as_ref()
+                    .map(|root| (&root.directory, &root.files, root.patterns.as_slice(), &root.variables));
                 Some((id, &observed.workspaces.get(id)?.branch, root))
             },
         );

@@ -77,7 +77,11 @@ impl<'a> Layers<'a> {
         }
         add_unset(&mut self.vcs, inherited);
         match (&mut self.pull_requests, pull_requests) {
-            (Some(own), Some(inherited)) => add_unset(own, inherited),
+            (Some(own), Some(mut inherited)) => {
+                // A block of one's own asks for plans.
+                inherited.attributes.retain(|(name, _)| *name != "plan");
+                add_unset(own, inherited);
+            }
             (None, inherited) if !self.vcs.removed.contains(&"pull_requests") => {
                 self.pull_requests = inherited
             }

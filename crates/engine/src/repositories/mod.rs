@@ -14,6 +14,7 @@ mod remote;
 mod rounds;
 pub(crate) mod sources;
 mod state;
+mod variables;
 mod watched;
 
 pub use api_settings::check_trigger_settings;

@@ -1,6 +1,6 @@
 //! Builds the [`Registry`] from the config file and the store.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -13,10 +13,10 @@ use store::{ExecutionMode, OAuthClient, Object, Origin, RunTrigger, Settings, St
 use vcs_types::{Connection, Credentials, Secret, Site};
 use watcher_rules::Dependencies;
 
-use super::api_settings;
 use super::remote::{Link, Remote, Tenant, mirror_path};
 use super::state::Repositories;
 use super::watched::{FollowedUnit, Live, OnPush, Registry, Repository, Timetable, Watch};
+use super::{api_settings, variables};
 
 impl Repositories {
     /// Returns the current registry, rebuilding it if stale.
@@ -83,31 +83,6 @@ fn followed_source(workspace: &config::WorkspaceConfig) -> Option<&config::GitSo
     }
 }
 
-/// The Terraform variables that the config file may give a workspace. `None` for a unit, whose inputs are not known.
-fn variables(
-    config: &Config,
-    workspace: &config::WorkspaceConfig,
-) -> Option<serde_json::Map<String, serde_json::Value>> {
-    let of_sets = config.variable_sets.values().flat_map(|set| {
-        let environment = set.environment.keys().chain(set.sensitive_environment.keys());
-        set.variables
-            .keys()
-            .chain(set.sensitive_variables.keys())
-            .map(String::as_str)
-            .chain(from_environment(environment))
-    });
-    let environment =
-        from_environment(workspace.environment.keys().chain(workspace.sensitive_environment.keys()));
-    let unknown = of_sets.chain(environment).chain(workspace.sensitive_variables.keys().map(String::as_str));
-    let unknown = unknown.map(|name| (name.to_owned(), serde_json::Value::Null));
-    let known = workspace.variables.iter().map(|(name, value)| (name.clone(), value.clone()));
-    (!workspace.command_options.terragrunt).then(|| unknown.chain(known).collect())
-}
-
-fn from_environment<'a>(names: impl Iterator<Item = &'a String>) -> impl Iterator<Item = &'a str> {
-    names.filter_map(|name| name.strip_prefix("TF_VAR_"))
-}
-
 impl Builder<'_> {
     async fn add_config(&mut self, config: &Config) -> Result<(), store::Error> {
         self.registry.connections.extend(
@@ -142,6 +117,7 @@ impl Builder<'_> {
                 .filter(|old| !config.workspaces.contains_key(*old));
             ids.get(name.as_str()).or_else(|| ids.get(old_name?)).copied()
         };
+        let of_sets = variables::of_sets(&self.repositories.store, config).await?;
         for workspace in automated {
             let Some(id) = id_of(&workspace.name) else {
                 self.registry.incomplete = true;
@@ -162,7 +138,7 @@ impl Builder<'_> {
             let Some(git) = followed_source(workspace) else { continue };
             self.add_watch(
                 Remote::of_config(config, git, Some(workspace)),
-                watch_of(config, workspace, git, id),
+                watch_of(config, workspace, git, id, &of_sets),
             );
         }
         let removed =
@@ -176,7 +152,9 @@ impl Builder<'_> {
             self.edges.extend(upstream.filter_map(|upstream| Some((id_of(name)?, upstream))));
             if let (Some(config::Source::Git(git)), Some(_)) = (&block.source, &block.vcs) {
                 let repository = self.repository(Remote::of_config(config, git, Some(block)), &git.reference);
-                repository.retired.extend(id_of(name).map(|id| (id, watch_of(config, block, git, id))));
+                repository
+                    .retired
+                    .extend(id_of(name).map(|id| (id, watch_of(config, block, git, id, &of_sets))));
             }
         }
         for set in config.policy_sets.values() {
@@ -371,6 +349,7 @@ fn watch_of(
     block: &config::WorkspaceConfig,
     git: &config::GitSource,
     id: WorkspaceId,
+    of_sets: &BTreeSet<String>,
 ) -> Watch {
     let without_runs = config::VcsConfig::default();
     let vcs = block.vcs.as_deref().unwrap_or(&without_runs);
@@ -386,7 +365,7 @@ fn watch_of(
             directory: block.working_directory.clone(),
             files: block.command_options.files(),
             patterns: vcs.paths.clone(),
-            variables: variables(config, block),
+            variables: variables::of_block(config, block, of_sets),
         }),
         pull_requests: vcs.pull_requests.clone(),
         overrides_features: block.command_options.terragrunt.then(|| overrides_features(config, block)),

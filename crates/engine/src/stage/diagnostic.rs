@@ -15,6 +15,8 @@ use crate::context::Context;
 use crate::logs::log;
 
 const ERROR: &str = "Error: ";
+/// Starts what the executor writes between steps.
+const OWN_LINE: &str = "signalbox: ";
 /// How `show -json` starts an error, which is one line without [`ERROR`].
 const NO_JSON: &str = "Failed to marshal ";
 /// Terraform upgrades the state only of the resources that it plans, and cannot print the others.
@@ -143,7 +145,8 @@ fn first(log: &str) -> Option<Diagnostic> {
         let summary = lines.into_iter().find(|line| line.starts_with(NO_JSON))?;
         return Some(Diagnostic { summary, location: None, detail: None, lock: None, others: 0 });
     };
-    let mut lines = lines.iter().skip_while(|line| !is_error(line)).peekable();
+    let lines = lines.iter().skip_while(|line| !is_error(line));
+    let mut lines = lines.take_while(|line| !line.starts_with(OWN_LINE)).peekable();
     let mut summary = lines.next()?.strip_prefix(ERROR)?.to_owned();
     // Join a wrapped summary.
     while let Some(more) = lines.next_if(|line| !line.trim().is_empty() && !line.starts_with('╵')) {
