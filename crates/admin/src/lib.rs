@@ -7,6 +7,7 @@ mod agent_pools;
 mod backing;
 mod comments;
 mod file_managed;
+mod local_execution;
 mod notifications;
 mod oauth_clients;
 mod objects;

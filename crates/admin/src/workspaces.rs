@@ -8,7 +8,7 @@ use engine::Refusal;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::{Action, ProjectPermissionSet};
 use lifecycle::id::{OrganizationId, ProjectId, WorkspaceId};
-use store::{NewWorkspace, Origin, Settings, StateStorage, Workspace};
+use store::{ExecutionMode, NewWorkspace, Origin, Settings, StateStorage, Workspace};
 
 use crate::{Admin, check_name, map_name_conflict};
 
@@ -100,13 +100,18 @@ impl Admin {
         let changed =
             self.store().change_workspace(id, tags, self.engine.now(), move |workspace, settings| {
                 let before = workspace.name.clone();
+                let authorizer = admin.engine.authorizer();
+                let was_local = authorizer.execution_mode(workspace, settings) == ExecutionMode::Local;
                 change(workspace, settings)?;
                 workspace.project = project;
+                if !was_local && authorizer.execution_mode(workspace, settings) == ExecutionMode::Local {
+                    admin.check_may_become_local(workspace, "/data/attributes/execution-mode")?;
+                }
                 check_name(&workspace.name, 90)?;
                 if workspace.name == before {
                     Ok(())
                 } else if let Some(control) =
-                    admin.engine.control_left_by_rename(&before, &workspace.name).filter(|_| is_bound)
+                    admin.engine.control_left(&before, Some(&workspace.name)).filter(|_| is_bound)
                 {
                     let detail = format!(
                         "the new name would take the workspace out of {control}; an owner must first make that cover the \

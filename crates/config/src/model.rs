@@ -561,9 +561,17 @@ impl Config {
         [workspace].into_iter().chain(others)
     }
 
+    /// The names by which rules, freezes and policy sets bind the workspace. They include its `renamed_from`.
+    pub fn bound_names_of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a str> {
+        self.names_of(workspace)
+            .chain(self.block_of(workspace).and_then(|block| block.renamed_from.as_deref()))
+    }
+
     /// Returns the policy sets that apply to `workspace`, in source order.
     pub fn policy_sets_of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a PolicySetConfig> {
-        self.policy_sets.values().filter(move |set| self.names_of(workspace).any(|name| set.applies_to(name)))
+        self.policy_sets
+            .values()
+            .filter(move |set| self.bound_names_of(workspace).any(|name| set.applies_to(name)))
     }
 }
 

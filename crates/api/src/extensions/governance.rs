@@ -41,7 +41,10 @@ pub(super) async fn show(
     let authorizer = &reader.user.authorizer;
     let covers = |pattern: &String| {
         workspace.organization == OrganizationId::CONFIG_FILE
-            && authorizer.config.names_of(&workspace.name).any(|name| text::matches_wildcard(pattern, name))
+            && authorizer
+                .config
+                .bound_names_of(&workspace.name)
+                .any(|name| text::matches_wildcard(pattern, name))
     };
     let mut freezes = Vec::new();
     for mut freeze in engine.freezes().into_iter().map(freeze) {

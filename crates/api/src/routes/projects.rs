@@ -199,6 +199,7 @@ async fn change(
     let inherited = on.reader.user.authorizer.organization_execution_mode(on.project.organization);
     apply(request.body.data.attributes, inherited, &mut name, &mut data)?;
     let admin = on.reader.api.admin();
+    admin.check_default_execution_mode(&on.project, data.default_execution_mode.unwrap_or(inherited)).await?;
     let change = move |project: &mut Object<Project>| {
         (project.name, project.data) = (name, data);
         Ok(())

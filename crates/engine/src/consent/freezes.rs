@@ -55,7 +55,7 @@ impl Engine {
         let mut workspaces = self.store().workspaces().await?;
         workspaces.retain(|workspace| workspace.organization == OrganizationId::CONFIG_FILE);
         let config = self.config();
-        let names = || workspaces.iter().flat_map(|one| config.names_of(&one.name));
+        let names = || workspaces.iter().flat_map(|one| config.bound_names_of(&one.name));
         let is_unused = |pattern: &&String| !names().any(|name| text::matches_wildcard(pattern, name));
         if let Some(pattern) = freeze.workspaces.iter().find(is_unused) {
             return invalid(
@@ -115,11 +115,12 @@ impl Engine {
         Ok(writing.await.unwrap_or(Err(store::Error::Closed))?)
     }
 
-    /// The rule or freeze that covers the name `old`, but not `new`.
-    pub fn control_left_by_rename(&self, old: &str, new: &str) -> Option<String> {
+    /// A rule or a freeze that covers the name `old`, but not the `new` one, if there is one.
+    pub fn control_left(&self, old: &str, new: Option<&str>) -> Option<String> {
         let config = self.config();
-        let rule = config.approvals.values().find(|rule| rule.covers(old) && !rule.covers(new));
-        let freeze = self.freezes().into_iter().find(|one| one.freeze.covers(old) && !one.freeze.covers(new));
+        let is_left = |covers: &dyn Fn(&str) -> bool| covers(old) && !new.is_some_and(covers);
+        let rule = config.approvals.values().find(|rule| is_left(&|name| rule.covers(name)));
+        let freeze = self.freezes().into_iter().find(|one| is_left(&|name| one.freeze.covers(name)));
         rule.map(|rule| format!("the rule {}", rule.name))
             .or_else(|| Some(format!("the freeze {}", freeze?.freeze.name)))
     }

@@ -28,7 +28,7 @@ pub(crate) fn rules_of<'c>(
     config
         .approvals
         .values()
-        .filter(move |rule| is_bound && config.names_of(&workspace.name).any(|name| rule.covers(name)))
+        .filter(move |rule| is_bound && config.bound_names_of(&workspace.name).any(|name| rule.covers(name)))
 }
 
 impl Engine {
@@ -40,7 +40,7 @@ impl Engine {
 
 fn covers(config: &Config, freeze: &Freeze, workspace: &Workspace) -> bool {
     workspace.organization == OrganizationId::CONFIG_FILE
-        && config.names_of(&workspace.name).any(|name| freeze.covers(name))
+        && config.bound_names_of(&workspace.name).any(|name| freeze.covers(name))
 }
 
 impl Context {
@@ -75,7 +75,7 @@ impl Context {
         workspace: &Workspace,
         plan: Option<&PlanSummary>,
     ) -> Result<Controls, store::Error> {
-        let other_names = self.config().names_of(&workspace.name).skip(1).map(str::to_owned).collect();
+        let other_names = self.config().bound_names_of(&workspace.name).skip(1).map(str::to_owned).collect();
         let mut controls =
             Controls { freezes: self.freezes_of(workspace), other_names, ..Controls::default() };
         if !controls.freezes.is_empty() || plan.is_some_and(|plan| !plan.approvals.frozen_by.is_empty()) {

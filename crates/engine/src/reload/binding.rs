@@ -26,7 +26,7 @@ pub struct Release {
 impl<'a> Binding<'a> {
     /// `started` has the freezes that users have started.
     pub(super) fn of(config: &'a Config, started: &'a [Freeze], workspace: &str, now: Timestamp) -> Self {
-        let names = || config.names_of(workspace);
+        let names = || config.bound_names_of(workspace);
         let blocks = config.freezes.values().map(|block| (&block.freeze, block.is_active(now)));
         let freezes = started.iter().map(|freeze| (freeze, true)).chain(blocks);
         Self {
