@@ -136,10 +136,14 @@ async fn run_show_says_each_thing_once() {
     assert_eq!(piped(&world, "planner", "run start net", "").0, 0);
     let for_author = wait_for("the plan waits for approvals", async || {
         Some(piped(&world, "planner", "run show net", "").1)
-            .filter(|text| text.contains("Waiting for approval"))
+            .filter(|text| text.contains("Waiting for 2 approvals"))
     })
     .await;
-    assert_eq!(for_author.matches("Waiting for approval by ").count(), 1, "{for_author}");
+    assert_eq!(
+        for_author.matches("Waiting for 2 approvals from admin, operator or owner.").count(),
+        1,
+        "{for_author}"
+    );
     assert!(!for_author.contains("run confirm"), "{for_author}");
 
     let text = ok(&world, "run show net");

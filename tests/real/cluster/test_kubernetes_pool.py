@@ -15,7 +15,7 @@ def test_jobs_continue_under_the_next_leader(cluster, tmp_path_factory, scratch)
         closing(kubernetes.Node(tmp_path_factory.mktemp("node"), control_plane)) as node,
     ):
         control_plane.start()
-        template = cluster.directory / "pod.yaml"
+        template = tmp_path_factory.mktemp("pool") / "pod.yaml"
         template.write_text(kubernetes.template_sharing_tmp())
         cluster.extra_config = control_plane.pool("private", pod_template=template, address=cluster.url)
         cluster.start(agents=0)
