@@ -5,7 +5,7 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 
 use serde_json::{Value, json};
 
-use crate::support::{Setup, World, run_with_config, run_with_config_ok, terraform};
+use crate::support::{Setup, World, resume_tokens, run_with_config, run_with_config_ok, terraform};
 
 fn file(world: &World, name: &str) -> String {
     world.path().join(name).to_str().unwrap().to_owned()
@@ -35,6 +35,7 @@ async fn missing_state_makes_backup_incomplete() {
     fs::remove_dir_all(world.data_dir()).unwrap();
     fails(&world, "restore");
     world.start_daemon();
+    resume_tokens(&world);
     assert_eq!(world.resources("db").await, ["terraform_data.thing"]);
     // A lost state is never treated as an empty one.
     let run = world.queue("net").await;

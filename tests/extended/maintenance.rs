@@ -4,7 +4,9 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use serde_json::Value;
 
-use crate::support::{Setup, auto_apply, run_with_config, run_with_config_ok, terraform, wait_for};
+use crate::support::{
+    Setup, auto_apply, resume_tokens, run_with_config, run_with_config_ok, terraform, wait_for,
+};
 
 #[tokio::test]
 async fn live_backup_restores_without_reapplying() {
@@ -40,6 +42,7 @@ async fn live_backup_restores_without_reapplying() {
         let said = run_with_config_ok(&world, &["restore", &file]);
         assert!(said.contains(&waiting.id) && said.contains(&applying.id), "{said}");
         world.start_daemon();
+        resume_tokens(&world);
         assert!(world.log(&applied, client::Stage::Apply).await.contains("Apply complete!"));
         assert_eq!(world.resources("net").await, ["terraform_data.thing"]);
         for run in [&waiting, &applying] {

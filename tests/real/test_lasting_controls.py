@@ -1,5 +1,6 @@
 """A freeze, an approval rule or a revocation does not end by accident."""
 
+import hashlib
 import json
 import shutil
 from urllib.error import HTTPError
@@ -8,7 +9,7 @@ import pytest
 
 from harness.git import local_repository
 from harness.people import Token, call, session, works
-from harness.util import write_files
+from harness.util import execute, write_files
 from harness.workflow import monorepo, nth_run, root, run_of, watch
 
 SIZED = 'variable "size" { default = "small" }\nresource "terraform_data" "a" { input = var.size }\n'
@@ -61,6 +62,44 @@ def test_an_owners_rename_says_what_it_would_lift(daemon):
     with refused.value as error:
         assert "the rule prod" in error.read().decode()
     call(daemon, daemon.token, path, {"attributes": {"name": "prod-data"}}, "PATCH")
+
+
+def test_a_rename_in_the_config_file_lifts_no_freeze_and_no_rule(daemon):
+    daemon.user("ada")
+    daemon.owners.append("ada")
+    source = daemon.workspace("prod", {"main.tf": SIZED})
+    daemon.start()
+    daemon.apply("prod")
+    daemon.cli("freeze", "start", "prod*", "--reason", "incident")
+    daemon.extra_config = RULE
+    daemon.stop()
+    text = daemon.config_text().replace('workspace "prod" {', 'workspace "db" {\nrenamed_from = "prod"')
+    daemon.config.write_text(text)
+    daemon.serve()
+    (source / "main.tf").write_text(SIZED.replace("small", "large"))
+    run = daemon.run("db", "--auto-apply").waits_for("frozen")
+    assert "needs-approval" in run.codes()
+
+
+def test_local_execution_is_no_way_out_of_a_rule(daemon):
+    daemon.user("ada")
+    daemon.extra_config = RULE
+    daemon.start()
+    project = call(daemon, daemon.token, "organizations/acme/projects", {"attributes": {"name": "shop"}})
+    within = {"project": {"data": {"type": "projects", "id": project["id"]}}}
+    for name in ("prod-db", "dev-db"):
+        new = {"attributes": {"name": name}, "relationships": within}
+        call(daemon, daemon.token, "organizations/acme/workspaces", new)
+    local = {"attributes": {"execution-mode": "local"}}
+    call(daemon, daemon.token, "organizations/acme/workspaces/dev-db", local, "PATCH")
+    for path, change in (
+        ("organizations/acme/workspaces/prod-db", local),
+        (f"projects/{project['id']}", {"attributes": {"default-execution-mode": "local"}}),
+    ):
+        with pytest.raises(HTTPError) as refused:
+            call(daemon, daemon.token, path, change, "PATCH")
+        with refused.value as error:
+            assert "prod-db out of the rule prod" in error.read().decode()
 
 
 @pytest.fixture
@@ -146,13 +185,41 @@ def test_a_restore_holds_tokens_until_an_owner_resumes_them(daemon, tmp_path):
     assert [works(daemon, token) for token in (stolen, kept, browser)] == [False] * 3
     assert "token resume" in daemon.cli("status", token=kept, status=1).stderr
 
-    daemon.cli("token", "resume", "--yes", token="ada", status=1)
+    daemon.cli("status", token="ada", status=1)
     listed = daemon.cli("token", "resume", status=2).stdout
     assert stolen.id in listed
     assert kept.id in listed
     daemon.cli("token", "revoke", stolen.id)
     daemon.cli("token", "resume", "--yes")
     assert [works(daemon, token) for token in (stolen, kept, browser)] == [False, True, False]
+    daemon.cli("token", "resume", "--yes", token="ada", status=1)
+    daemon.cli("status", token="ada")
+
+
+@pytest.mark.parametrize("has_token", [True, False], ids=["own", "new"])
+def test_a_restore_does_not_revive_a_revoked_token_of_the_config_file(daemon, tmp_path, has_token):
+    daemon.user("ada")
+    daemon.owners.append("ada")
+    daemon.start()
+    stolen = "sha256:" + hashlib.sha256(b"ada").hexdigest()[:8]
+    daemon.admin("backup", tmp_path / "backup")
+    daemon.cli("token", "revoke", stolen)
+    daemon.stop()
+    shutil.rmtree(daemon.data_dir)
+    if has_token:
+        said = daemon.admin("restore", tmp_path / "backup").stderr
+    else:
+        said = execute(
+            "signalbox", "restore", tmp_path / "backup", "--config", daemon.config, env=daemon.env
+        ).stderr
+        daemon.token = "a-new-token-of-the-owner"
+    assert ("except yours as owner" if has_token else "signalbox token new") in said
+    daemon.start()
+    daemon.cli("token", "resume", "--yes", token="ada", status=1)
+    assert stolen in daemon.cli("token", "resume", status=2).stdout
+    daemon.cli("token", "revoke", stolen)
+    daemon.cli("token", "resume", "--yes")
+    daemon.cli("status", token="ada", status=1)
 
 
 def test_terraform_is_told_of_the_rule_and_leaves_no_lock(daemon, ruled, terraform, tmp_path):

@@ -119,6 +119,7 @@ def test_a_removal_lasts_through_a_crash_and_a_restore(daemon, tmp_path):
         shutil.rmtree(daemon.data_dir)
         daemon.admin("restore", tmp_path / backup)
         daemon.start()
+        daemon.cli("token", "resume", "--yes")
         assert (works(daemon, token), works(daemon, "new-sam")) == (False, True), backup
 
 

@@ -8,9 +8,9 @@ use lifecycle::access::{ORGANIZATION_ACCESS, ProjectPermissionSet};
 use lifecycle::id::{OrganizationId, PolicySetId, ProjectId, TeamId, TokenId, WorkspaceId};
 use lifecycle::{OrganizationPermissionSet, WorkspacePermissionSet};
 use store::{
-    ACCOUNTS, Access, Credential, Digest, Distrust, ExecutionMode, HeldToken, Link, Membership, Object,
-    Organization, Person, PolicySet, Project, Records, Revoked, SignIn, StoredRelations, Team, TeamAccess,
-    TeamProjectAccess, Token,
+    ACCOUNTS, Access, Credential, Digest, Distrust, ExecutionMode, HeldConfiguredToken, HeldToken, Link,
+    Membership, Object, Organization, Person, PolicySet, Project, Records, Revoked, SignIn, StoredRelations,
+    Team, TeamAccess, TeamProjectAccess, Token,
 };
 
 /// Derives a stable ID from the name of a config file team.
@@ -90,7 +90,7 @@ pub(crate) struct Grants {
     pub(crate) people: HashMap<String, Person>,
     pub(crate) revoked: HashSet<Credential>,
     /// The tokens that wait for an owner after a restore.
-    pub(crate) held: HashSet<TokenId>,
+    pub(crate) held: HashSet<Credential>,
     /// When each principal's consent was last withdrawn.
     pub(crate) distrusted: HashMap<String, jiff::Timestamp>,
     pub(crate) members: HashMap<String, HashSet<OrganizationId>>,
@@ -150,7 +150,10 @@ impl Grants {
             store.people().await?.into_iter().map(|person| (person.name.clone(), person)).collect();
         granted.revoked =
             store.tracked(ACCOUNTS).await?.into_iter().map(|Revoked(credential)| credential).collect();
-        granted.held = store.tracked(ACCOUNTS).await?.into_iter().map(|HeldToken(id)| id).collect();
+        granted.held =
+            store.tracked(ACCOUNTS).await?.into_iter().map(|HeldToken(id)| Credential::Stored(id)).collect();
+        let configured = store.tracked(ACCOUNTS).await?.into_iter();
+        granted.held.extend(configured.map(|HeldConfiguredToken(digest)| Credential::Configured(digest)));
         granted.distrusted =
             store.tracked(ACCOUNTS).await?.into_iter().map(|Distrust { of, at }| (of, at)).collect();
         for membership in store.readable_objects::<Membership>().await? {

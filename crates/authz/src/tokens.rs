@@ -85,8 +85,9 @@ impl Authorizer {
     /// Returns the principal that owns the token, if it is valid at `now`.
     pub fn authenticate(&self, token: &TokenDigest, now: Timestamp) -> Option<String> {
         if let Some(user) = self.config.user_by_token(token) {
-            let is_revoked = self.is_revoked(&Credential::Configured(stored_digest(token)));
-            return (!is_revoked && self.has_access(&user.name)).then(|| user.name.clone());
+            let credential = Credential::Configured(stored_digest(token));
+            let is_valid = !self.is_revoked(&credential) && !self.is_held(&credential);
+            return (is_valid && self.has_access(&user.name)).then(|| user.name.clone());
         }
         let principal = self.holder_of(token, now)?;
         let is_there = match Principal::parse(principal) {
@@ -152,9 +153,14 @@ impl Authorizer {
         is_valid.then_some(&token.data.who)
     }
 
+    /// Whether a token waits for an owner after a restore.
+    pub fn is_held(&self, token: &Credential) -> bool {
+        self.grants().held.contains(token)
+    }
+
     /// The status of a token that does not work for now: `held` after a restore, or `needs sign-in`.
     pub fn pause_of(&self, token: &Object<Token>, now: Timestamp) -> Option<&'static str> {
-        if self.grants().held.contains(&token.id) {
+        if self.is_held(&Credential::Stored(token.id)) {
             return Some("held");
         }
         // Only a sign-in shows that the provider has not disabled the user.

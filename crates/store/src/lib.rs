@@ -82,8 +82,8 @@ pub use error::{
 pub use examine::{IntegrityReport, Problem, examine, held_or_orphaned, stalled_runs};
 pub use outage::Outage;
 pub use record::{
-    ACCOUNTS, AccessChange, CreatedUser, Credential, Distrust, HeldToken, Person, PersonStatus,
-    PinnedAccount, Revoked, TokenSelection, TokenUse, Withdrawal,
+    ACCOUNTS, AccessChange, CreatedUser, Credential, Distrust, HeldConfiguredToken, HeldToken, Person,
+    PersonStatus, PinnedAccount, Revoked, TokenSelection, TokenUse, Withdrawal,
 };
 pub use record::{
     Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, BY_UPLOAD, BackendLocation, Cancel, Cause,

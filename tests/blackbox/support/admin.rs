@@ -5,7 +5,7 @@ use std::process::Output;
 use super::{World, wait_for};
 
 pub fn run_with_config(world: &World, arguments: &[&str]) -> Output {
-    let mut command = world.cli("admin");
+    let mut command = world.cli("owner");
     command.args(arguments).arg("--config").arg(world.config_file()).output().unwrap()
 }
 
@@ -25,4 +25,9 @@ pub async fn metrics_url(world: &World) -> String {
         event["fields"]["address"].as_str().map(|address| format!("http://{address}/metrics"))
     })
     .await
+}
+
+/// Lets the tokens work again that a restore has held.
+pub fn resume_tokens(world: &World) {
+    assert!(world.cli("owner").args(["token", "resume", "--yes"]).output().unwrap().status.success());
 }

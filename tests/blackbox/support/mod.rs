@@ -19,7 +19,7 @@ mod world;
 
 use std::time::{Duration, Instant};
 
-pub use admin::{metrics_url, run_with_config, run_with_config_ok};
+pub use admin::{metrics_url, resume_tokens, run_with_config, run_with_config_ok};
 pub use daemon::{Daemon, binary, command};
 pub use forge::Forge;
 pub use gate::Gate;

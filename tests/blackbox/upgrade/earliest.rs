@@ -5,7 +5,7 @@ use std::process::Command;
 use client::{Run, RunFilter, Stage};
 use serde_json::Value;
 
-use crate::support::{Setup, World, run_with_config_ok, terraform};
+use crate::support::{Setup, World, resume_tokens, run_with_config_ok, terraform};
 
 /// A data directory written by the format 1 binary, without its lock, reserve and log key.
 ///
@@ -71,6 +71,7 @@ async fn restores_format_1_backup() {
     let mut world = stopped_world();
     run_with_config_ok(&world, &["restore", backup.to_str().unwrap()]);
     world.start_daemon();
+    resume_tokens(&world);
     assert_history_is_intact(&world).await;
 }
 
@@ -103,7 +104,7 @@ async fn old_backup_preserves_tokens_and_team_access() {
     std::fs::write(&backup, MIGRATION_16).unwrap();
     run_with_config_ok(&world, &["restore", backup.to_str().unwrap()]);
     world.start_daemon();
-    super::team::cli(&world, &["token", "resume", "--yes"]);
+    resume_tokens(&world);
     let read = async |user: &str, name: &str| {
         let (status, body) =
             world.api(user, "GET", &format!("organizations/acme/workspaces/{name}"), Value::Null).await;
@@ -140,6 +141,7 @@ async fn old_backup_preserves_runs_and_states() {
     std::fs::write(&backup, MIGRATION_6).unwrap();
     run_with_config_ok(&world, &["restore", backup.to_str().unwrap()]);
     world.start_daemon();
+    resume_tokens(&world);
     let runs = world.client("owner").runs(&client::RunFilter::default(), 1, 20).await.unwrap().items;
     let states: Vec<_> = runs.iter().map(|run| run.state_name().to_owned()).collect();
     assert_eq!(states, ["Discarded", "Applied", "Applied"]);

@@ -40,7 +40,7 @@ class Node(Daemon):
     def admin(self, *arguments, **options):
         """Runs a command on the installed config file."""
         command = ["signalbox", *arguments, "--config", self.config]
-        return execute(*self.prefix, *command, env=self.env, **options)
+        return execute(*self.prefix, *command, env=self.env | {"SIGNALBOX_TOKEN": self.token}, **options)
 
     def start(self):
         self.serve()

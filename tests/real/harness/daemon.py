@@ -70,7 +70,8 @@ class Daemon(Account):
     def admin(self, *arguments, **options):
         """Writes the config file, and runs a command that takes `--config`."""
         self._write_config()
-        return execute("signalbox", *arguments, "--config", self.config, env=self.env, **options)
+        env = self.env | {"SIGNALBOX_TOKEN": self.token}
+        return execute("signalbox", *arguments, "--config", self.config, env=env, **options)
 
     def _write_config(self):
         self.config.write_text(self.config_text())

@@ -132,6 +132,7 @@ async fn documents(
             _ if authorizer.is_revoked(&token.credential()) => "revoked",
             _ if expires_at.is_some_and(|at| at <= engine.now()) => "expired",
             Principal::User(user) if !authorizer.has_access(user) => "suspended",
+            _ if authorizer.is_held(&token.credential()) => "held",
             _ => stored.and_then(|token| authorizer.pause_of(token, engine.now())).unwrap_or("valid"),
         };
         TokenStatus {

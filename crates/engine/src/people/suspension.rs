@@ -2,8 +2,8 @@
 
 use authz::{KnownToken, Principal};
 use store::{
-    ACCOUNTS, AccessChange, HeldToken, Object, Person, PersonStatus, Revoked, Token, TokenSelection,
-    Tracked as _, Withdrawal,
+    ACCOUNTS, AccessChange, HeldConfiguredToken, HeldToken, Object, Person, PersonStatus, Revoked, Token,
+    TokenSelection, Tracked as _, Withdrawal,
 };
 
 use crate::workspaces::roster;
@@ -72,15 +72,17 @@ impl Engine {
 
     /// Lets the tokens work again that a restore has held, and returns them.
     pub async fn resume_tokens(&self) -> Result<Vec<KnownToken>, Refusal> {
-        let held = self.store().tracked::<HeldToken>(ACCOUNTS).await?;
-        let records = held.iter().map(|one| one.removed(ACCOUNTS)).collect();
-        self.change_access(AccessChange { records, ..AccessChange::default() }).await?;
         let authorizer = self.authorizer();
-        Ok(held
-            .iter()
-            .filter_map(|one| authorizer.token_with_id(one.0).cloned())
-            .map(KnownToken::Stored)
-            .collect())
+        let mut held = authorizer.all_tokens();
+        held.retain(|token| {
+            authorizer.is_held(&token.credential()) && !authorizer.is_revoked(&token.credential())
+        });
+        let stored = self.store().tracked::<HeldToken>(ACCOUNTS).await?;
+        let configured = self.store().tracked::<HeldConfiguredToken>(ACCOUNTS).await?;
+        let records = stored.iter().map(|one| one.removed(ACCOUNTS));
+        let records = records.chain(configured.iter().map(|one| one.removed(ACCOUNTS))).collect();
+        self.change_access(AccessChange { records, ..AccessChange::default() }).await?;
+        Ok(held)
     }
 
     /// Revokes all stored tokens that act as this user, in one transaction.

@@ -57,16 +57,17 @@ pub(super) fn run(command: AdminCommand, global: &Global, output: Output) -> Res
         AdminCommand::Storage(StorageCommand::Move { config }) => {
             config.path().and_then(|config| run_async(storage::move_data(&config, output))).map(Into::into)
         }
-        AdminCommand::Storage(StorageCommand::Adopt { config }) => {
-            config.path().and_then(|config| run_async(storage::adopt(&config, output))).map(Into::into)
-        }
+        AdminCommand::Storage(StorageCommand::Adopt { config }) => config
+            .path()
+            .and_then(|config| run_async(storage::adopt(&config, global, output)))
+            .map(Into::into),
         AdminCommand::Backup { file, config } => config
             .path()
             .and_then(|config| run_async(backup::back_up(&file, &config, output)))
             .map(Into::into),
         AdminCommand::Restore { file, config } => config
             .path()
-            .and_then(|config| run_async(backup::restore(&file, &config, output)))
+            .and_then(|config| run_async(backup::restore(&file, &config, global, output)))
             .map(Into::into),
         AdminCommand::Doctor { config, deep } => {
             config.path().and_then(|config| run_async(doctor::run(&config, deep, output))).map(Into::into)

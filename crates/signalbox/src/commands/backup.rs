@@ -4,6 +4,7 @@ use std::fs::{self, File, OpenOptions, Permissions};
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
+use cli::args::Global;
 use cli::failure::{Exit, Failure};
 use cli::output::Output;
 use cli::{paint, terminal};
@@ -13,6 +14,7 @@ use serde_json::json;
 use store::{Problem, Store};
 
 use super::check::load_or_report;
+use super::held_tokens;
 use crate::storage_settings;
 
 /// Verifies the data directory and backs up all intact data. Exits with an error if anything is damaged.
@@ -108,7 +110,12 @@ fn part(file: &Path) -> PathBuf {
 }
 
 /// Restores a backup to the configured storage, and cancels the runs that were unfinished in it.
-pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Result<Exit, Failure> {
+pub(crate) async fn restore(
+    file: &Path,
+    config: &Path,
+    global: &Global,
+    output: Output,
+) -> Result<Exit, Failure> {
     let Some(config) = load_or_report(config, output) else { return Ok(Exit::Usage) };
     let data_dir = &config.server.data_dir;
     let opened = File::open(file).map_err(|error| {
@@ -128,8 +135,9 @@ pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Resul
         Timestamp::now(),
     )
     .await;
+    let held = held_tokens::hold(&store, &config, global).await;
     store.close().await;
-    let ended = ended.map_err(failed)?;
+    let ended = held.and(ended).map_err(failed)?;
     let (manifest, problems) = restoring.finish().map_err(failed)?;
     if !storage.is_local() {
         store::move_storage(&storage).await.map_err(|error| {
@@ -176,10 +184,6 @@ pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Resul
         "{} freezes and locks that were started later are lost too; check `signalbox freeze list`, and start them again",
         heading("note:")
     ));
-    output.note(&format!(
-        "{} sessions are over, and API tokens are held. Repeat each later `signalbox user suspend`, `signalbox token revoke` \
-         and `signalbox identity rotate-key --revoke`; then run `signalbox token resume`",
-        heading("note:")
-    ));
+    held_tokens::explain(&config, global, output);
     Ok(report(&problems, summary, output))
 }

@@ -18,6 +18,8 @@ mod disk_usage;
 mod doctor;
 #[cfg(daemon)]
 mod encryption;
+#[cfg(daemon)]
+mod held_tokens;
 mod help;
 #[cfg(daemon)]
 mod identity;

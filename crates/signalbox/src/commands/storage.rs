@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use cli::args::Global;
 use cli::failure::{Exit, Failure};
 use cli::output::Output;
 use engine::Recovery;
@@ -10,6 +11,7 @@ use serde_json::json;
 use store::{Moved, Store};
 
 use super::check::load_or_report;
+use super::held_tokens;
 use crate::storage_settings;
 
 fn failed(error: store::Error) -> Failure {
@@ -48,13 +50,14 @@ pub(crate) async fn move_data(config: &Path, output: Output) -> Result<Exit, Fai
     Ok(Exit::Success)
 }
 
-pub(crate) async fn adopt(config: &Path, output: Output) -> Result<Exit, Failure> {
+pub(crate) async fn adopt(config: &Path, global: &Global, output: Output) -> Result<Exit, Failure> {
     let Some(config) = load_or_report(config, output) else { return Ok(Exit::Usage) };
     let storage = storage_settings::of(&config.server);
     let (store, adoption) = Store::adopt(&storage).await.map_err(failed)?;
     let recovered = async {
         let lost = store.lost_applies().await?;
         let ended = engine::cancel_unfinished_runs(&store, Recovery::Adoption, Timestamp::now()).await?;
+        held_tokens::hold(&store, &config, global).await?;
         adoption.finish().await.map(|()| (ended, lost))
     };
     let recovered = recovered.await;
@@ -83,5 +86,6 @@ pub(crate) async fn adopt(config: &Path, output: Output) -> Result<Exit, Failure
         ));
     }
     output.note("the next plan of each workspace needs confirmation, even with auto-apply");
+    held_tokens::explain(&config, global, output);
     Ok(Exit::Success)
 }

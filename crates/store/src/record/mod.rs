@@ -90,7 +90,7 @@ pub use stamp_key::StampKey;
 pub use state_binding::{BackendLocation, RecordedOutputs, StateBinding};
 pub use state_version::{NewStateVersion, StateUpload, StateVersion};
 pub use tag::TagKind;
-pub use token::{Credential, HeldToken, Revoked, Token, TokenSelection, TokenUse};
+pub use token::{Credential, HeldConfiguredToken, HeldToken, Revoked, Token, TokenSelection, TokenUse};
 pub use tracked::{Tracked, TrackedWrite};
 pub use variable::{
     AppliedSet, SALT, Variable, VariableCategory, VariableSet, VariableSetScope, VariableValue,

@@ -108,6 +108,19 @@ impl Tracked for HeldToken {
     }
 }
 
+/// Like [`HeldToken`], for a token of the config file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HeldConfiguredToken(pub Digest);
+
+impl Tracked for HeldConfiguredToken {
+    const KIND: &'static str = "held-configured-token";
+    const AFFECTS_CONSENT: bool = false;
+
+    fn name(&self) -> String {
+        self.0.to_string()
+    }
+}
+
 /// When a token was last used.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TokenUse {
