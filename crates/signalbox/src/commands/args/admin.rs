@@ -253,9 +253,9 @@ pub(crate) enum TokenCommand {
         #[arg(long)]
         only: bool,
     },
-    /// After a restore, list the API tokens and let them work again
+    /// After a restore, list the held tokens and let them work again
     ///
-    /// Needs an owner's token from the config file, or a new one. Revoke first what was revoked after the backup.
+    /// Needs the owner's token that `restore` was given, or a new one. Revoke first what was revoked after the backup.
     Resume {
         /// Do not ask for confirmation
         #[arg(long, short)]
