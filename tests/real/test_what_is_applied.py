@@ -7,7 +7,7 @@ import pytest
 from harness.forges import start_forge
 from harness.git import local_repository
 from harness.util import execute, wait_for, write_files
-from harness.workflow import await_comment, await_status, connect, monorepo, nth_run, root, run_of, watch
+from harness.workflow import await_status, connect, monorepo, nth_run, root, run_of, watch
 
 SIZED = 'variable "size" { default = "small" }\nresource "terraform_data" "a" { input = var.size }\n'
 
@@ -122,12 +122,14 @@ def test_a_pull_request_that_is_merged_in_mid_plan_is_not_called_unaffected(daem
     start(daemon, forge, {"envs/app/main.tf": SIZED}, blocks=hook)
     number, sha = forge.open("slow", {"envs/app/main.tf": SIZED.replace("small", "large")})
     wait_for("the plan", (scratch / "planning").exists)
-    merged = forge.merge(number, "merge")
-    run = run_of(daemon, "app", merged)
+    # Git shows a merge before the forge reports it.
+    forge.clone.git("push", forge.clone.url, f"{sha}:refs/heads/main")
+    await_status(forge, sha, "success", description="The target branch already has these changes")
     (scratch / "go").touch()
-    run.expect("Needs Confirmation")
-    assert "No workspace is affected" not in await_comment(forge.comments, number, run.id)
-    assert "No workspace is affected" not in str(forge.statuses(sha))
+    nth_run(daemon, "app", 3).expect("Needs Confirmation")
+    forge.merge(number, "merge")
+    daemon.cli("vcs", "sync")
+    assert "No workspace is affected" not in str([forge.statuses(sha), forge.comments(number)])
 
 
 def test_a_mistyped_variable_fails(daemon):
