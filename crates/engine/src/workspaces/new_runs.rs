@@ -52,21 +52,18 @@ impl WorkspaceSettings {
         workspace: &Workspace,
         proposal: Option<&Proposal>,
     ) -> Result<Settings, Refusal> {
-        let current = self.for_new_run(workspace).await;
-        let is_retired = self.is_retired(workspace);
-        let is_current = |root: &&config::Root| {
-            let has_root = |one: &Discovered| one.root == **root && !is_retired;
-            self.derived
-                .borrow()
+        let is_current = |root: &config::Root| {
+            let derived = self.derived.borrow();
+            derived
                 .workspaces
                 .values()
-                .any(|all| all.get(&workspace.name).is_some_and(has_root))
+                .any(|all| all.get(&workspace.name).is_some_and(|one| one.root == *root))
         };
-        let Some(root) = proposal.and_then(Proposal::root).filter(|root| !is_current(root)) else {
+        let current = self.for_new_run(workspace).await;
+        let Some(root) = proposal.and_then(Proposal::root) else { return current };
+        // A deleted root has no current settings.
+        if !self.is_retired(workspace) && (current.is_err() || is_current(root)) {
             return current;
-        };
-        if !is_retired {
-            current?;
         }
         let block = self.config().with_root(&workspace.name, root);
         let block = block.ok_or_else(|| {
