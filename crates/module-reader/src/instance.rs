@@ -80,8 +80,5 @@ pub fn instance(files: &[&ModuleFile], directory: &str, arguments: &Arguments) -
             None => call(evaluator.body(&block.body, |_| true)),
         }
     }
-    let uses = evaluator.host.finish()?.into_iter();
-    let paths =
-        uses.map(|(offset, kind, text)| PathUse { file: joined.file_at(offset), kind, text }).collect();
-    Some(Instance { paths, calls })
+    Some(Instance { paths: evaluator.host.finish(&joined)?, calls })
 }

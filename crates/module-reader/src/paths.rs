@@ -55,8 +55,13 @@ impl<'a> Collector<'a> {
     }
 
     /// The uses, unless some were not followed.
-    pub(crate) fn finish(self) -> Option<BTreeSet<(usize, PathKind, String)>> {
-        (!self.budget.is_exhausted()).then_some(self.uses)
+    pub(crate) fn finish(self, joined: &Joined) -> Option<Vec<PathUse>> {
+        (!self.budget.is_exhausted()).then(|| self.into_uses(joined))
+    }
+
+    fn into_uses(self, joined: &Joined) -> Vec<PathUse> {
+        let uses = self.uses.into_iter();
+        uses.map(|(offset, kind, text)| PathUse { file: joined.file_at(offset), kind, text }).collect()
     }
 
     fn record(&mut self, offset: usize, kind: PathKind, text: &str) {
@@ -142,9 +147,7 @@ pub fn paths(files: &[&ModuleFile]) -> Result<Vec<PathUse>, (Vec<PathUse>, usize
         body.blocks.iter().for_each(|block| visit(&mut evaluator, block, block.kind.as_str(), &joined.text));
         evaluator.host.budget.is_exhausted()
     });
-    let uses = evaluator.host.uses.into_iter();
-    let uses =
-        uses.map(|(offset, kind, text)| PathUse { file: joined.file_at(offset), kind, text }).collect();
+    let uses = evaluator.host.into_uses(&joined);
     match exhausting {
         None => Ok(uses),
         Some(file) => Err((uses, file)),
