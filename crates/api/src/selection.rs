@@ -16,6 +16,8 @@ pub(crate) enum Selection {
     Waiting,
     /// Each workspace's current run, if that has failed.
     Failed,
+    /// Each workspace's last drift check, if that found something.
+    Drifted,
     Runs(Vec<RunId>),
 }
 
@@ -24,6 +26,7 @@ impl Selection {
         match text {
             "waiting" => Some(Self::Waiting),
             "failed" => Some(Self::Failed),
+            "drifted" => Some(Self::Drifted),
             _ => text.parse().ok().map(Self::Change).or_else(|| {
                 let ids: Vec<RunId> = text.split(',').map(|id| id.parse().ok()).collect::<Option<_>>()?;
                 (ids.len() <= MAX_LISTED).then_some(Self::Runs(ids))
@@ -35,7 +38,7 @@ impl Selection {
     pub(crate) fn admits(&self, run: &Run) -> bool {
         match self {
             Self::Change(id) => run.options.change == Some(*id),
-            Self::Waiting | Self::Failed => true,
+            Self::Waiting | Self::Failed | Self::Drifted => true,
             Self::Runs(ids) => ids.contains(&run.id),
         }
     }
@@ -47,6 +50,7 @@ impl fmt::Display for Selection {
             Self::Change(id) => id.fmt(f),
             Self::Waiting => f.write_str("waiting"),
             Self::Failed => f.write_str("failed"),
+            Self::Drifted => f.write_str("drifted"),
             Self::Runs(ids) => f.write_str(&Vec::from_iter(ids.iter().map(RunId::to_string)).join(",")),
         }
     }

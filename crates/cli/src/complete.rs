@@ -43,8 +43,7 @@ fn with_prefix(
 pub(crate) fn workspaces(current: &OsStr) -> Vec<CompletionCandidate> {
     let all = query(async |client| client.all_workspaces().await.ok()).unwrap_or_default();
     let named = all.into_iter().map(|workspace| {
-        let state =
-            workspace.current_run.as_deref().map_or_else(String::new, |run| run.status_label().to_owned());
+        let state = workspace.current_run.as_deref().map_or_else(String::new, |run| run.label().to_owned());
         (workspace.name.clone(), state)
     });
     with_prefix(named, current)
@@ -56,7 +55,7 @@ pub(crate) fn runs(current: &OsStr) -> Vec<CompletionCandidate> {
         query(async |client| Some(client.runs(&RunFilter::default(), 1, MAX_RUNS).await.ok()?.items));
     let named = newest.unwrap_or_default().into_iter().map(|run| {
         let workspace = run.workspace_name.clone().unwrap_or_default();
-        (run.id.clone(), format!("{workspace}: {}", run.status_label()))
+        (run.id.clone(), format!("{workspace}: {}", run.label()))
     });
     let mut found = with_prefix(named, current);
     found.extend(workspaces(current));

@@ -4,15 +4,13 @@
 use std::collections::BTreeMap;
 
 use apply_progress::ApplyProgress;
-use client::{CheckedSet, LockedBy, PlanOptions, PolicyCheck, ResourceCounts, Run, RunEvent, TaskStage};
+use client::{CheckedSet, LockedBy, PlanOptions, ResourceCounts, Run};
 use jiff::Timestamp;
 use review::Review;
 use review::edits::Edits;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
-use wire::{PolicyResult, RunApprovals, RunOverride};
-
-use super::workspace_warnings::Warnings;
+use wire::{Moment, PolicyResult, RunApprovals, RunDetails, RunOverride};
 
 /// A run, as printed by `run show`, `run start`, `run list` and `--follow` events.
 #[derive(Serialize)]
@@ -148,7 +146,7 @@ impl<'a> RunJson<'a> {
             id: &run.id,
             workspace: run.workspace_name.as_deref(),
             state: run.state_name(),
-            label: run.state_label(),
+            label: run.label(),
             status: &run.status,
             is_final: run.is_final(),
             is_canceling: run.is_canceling(),
@@ -197,7 +195,7 @@ impl<'a> RunJson<'a> {
 
 /// The output of `run show`: a run with its plan summary, checks and events.
 #[derive(Serialize)]
-pub(crate) struct RunDetails<'a> {
+pub(crate) struct RunReportJson<'a> {
     #[serde(flatten)]
     run: RunJson<'a>,
     /// The plan summary; `null` without a plan.
@@ -211,15 +209,17 @@ pub(crate) struct RunDetails<'a> {
     apply_progress: Option<SnakeCase<'a, ApplyProgress>>,
     policy_checks: Vec<PolicyCheckJson<'a>>,
     task_results: Vec<TaskResultJson<'a>>,
-    events: Vec<RunEventJson<'a>>,
+    events: &'a [Moment],
     /// The codes that can be overridden.
     overrides: Vec<SnakeCase<'a, RunOverride>>,
-    /// The plan's authors and approvals; `null` unless it waits for more than the usual confirmation.
+    /// The plan's authors and approvals; `null` unless it waits.
     approvals: Option<SnakeCase<'a, RunApprovals>>,
     /// The cause, commit, authors, approvers and engine.
-    origin: Option<SnakeCase<'a, wire::RunOrigin>>,
+    origin: SnakeCase<'a, wire::RunOrigin>,
     /// What happens next, and what the user can do about it.
-    next_step: Option<SnakeCase<'a, wire::NextStep>>,
+    next_step: SnakeCase<'a, wire::NextStep>,
+    /// The later run that has replaced, retried or undone it.
+    successor: Option<&'a wire::Successor>,
 }
 
 /// A run's document with the URL of its page.
@@ -251,26 +251,15 @@ struct TaskResultJson<'a> {
     url: Option<&'a str>,
 }
 
-#[derive(Serialize)]
-struct RunEventJson<'a> {
-    at: Timestamp,
-    action: &'a str,
-    description: &'a str,
-    by: Option<&'a str>,
-    comment: Option<&'a str>,
-}
-
-impl<'a> RunDetails<'a> {
+impl<'a> RunReportJson<'a> {
     pub(crate) fn new(
         run: &'a Run,
+        details: &'a RunDetails,
         review: Option<&'a Review>,
         edits: Option<&'a Edits>,
         progress: Option<&'a ApplyProgress>,
-        checks: &'a [PolicyCheck],
-        tasks: &'a [TaskStage],
-        events: &'a [RunEvent],
     ) -> Self {
-        let task_results = tasks.iter().flat_map(|stage| &stage.results).map(|task| TaskResultJson {
+        let task_results = details.task_results.iter().map(|task| TaskResultJson {
             task: &task.task_name,
             stage: &task.stage,
             enforcement_level: &task.workspace_task_enforcement_level,
@@ -278,7 +267,7 @@ impl<'a> RunDetails<'a> {
             message: &task.message,
             url: task.url.as_deref(),
         });
-        let policy_checks = checks.iter().map(|check| PolicyCheckJson {
+        let policy_checks = details.policy_check.iter().map(|check| PolicyCheckJson {
             id: &check.id,
             status: &check.status,
             passed: check.result.as_ref().map(|result| result.passed),
@@ -286,13 +275,6 @@ impl<'a> RunDetails<'a> {
             soft_failed: check.result.as_ref().map(|result| result.soft_failed),
             advisory_failed: check.result.as_ref().map(|result| result.advisory_failed),
             sets: check.result.as_ref().map(PolicyResult::sets).unwrap_or_default(),
-        });
-        let events = events.iter().map(|event| RunEventJson {
-            at: event.created_at,
-            action: &event.action,
-            description: &event.description,
-            by: event.actor.as_deref(),
-            comment: event.comment.as_deref(),
         });
         Self {
             run: RunJson::new(run),
@@ -302,30 +284,13 @@ impl<'a> RunDetails<'a> {
             review_error: None,
             policy_checks: policy_checks.collect(),
             task_results: task_results.collect(),
-            events: events.collect(),
-            overrides: Vec::new(),
-            approvals: None,
-            origin: None,
-            next_step: None,
+            events: &details.timeline,
+            overrides: details.overrides.iter().map(SnakeCase).collect(),
+            approvals: details.approvals.as_ref().map(SnakeCase),
+            origin: SnakeCase(&details.origin),
+            next_step: SnakeCase(run.next_step()),
+            successor: details.successor.as_ref(),
         }
-    }
-
-    pub(crate) fn with_controls(
-        self,
-        overrides: &'a [RunOverride],
-        approvals: Option<&'a RunApprovals>,
-        origin: &'a wire::RunOrigin,
-    ) -> Self {
-        Self {
-            origin: Some(SnakeCase(origin)),
-            overrides: overrides.iter().map(SnakeCase).collect(),
-            approvals: approvals.map(SnakeCase),
-            ..self
-        }
-    }
-
-    pub(crate) fn with_next_step(self, step: Option<&'a wire::NextStep>) -> Self {
-        Self { next_step: step.map(SnakeCase), ..self }
     }
 
     pub(crate) fn with_review_error(self, review_error: Option<&'a str>) -> Self {
@@ -341,7 +306,7 @@ pub(crate) struct WorkspaceJson<'a> {
     description: &'a str,
     auto_apply: bool,
     /// Whether it is up to date, or why not.
-    status: Option<SnakeCase<'a, wire::WorkspaceStatus>>,
+    status: SnakeCase<'a, wire::WorkspaceStatus>,
     /// Present only while a flag pauses auto-apply.
     #[serde(skip_serializing_if = "Option::is_none")]
     auto_apply_pause: Option<&'a wire::AutoApplyPause>,
@@ -391,8 +356,9 @@ struct InterruptionJson<'a> {
 }
 
 impl<'a> WorkspaceJson<'a> {
-    pub(crate) fn new(workspace: &'a client::Workspace, warnings: &'a Warnings) -> Self {
-        let notice = warnings.notice(&workspace.id);
+    pub(crate) fn new(workspace: &'a client::Workspace) -> Self {
+        let conditions = &workspace.conditions;
+        let notice = conditions.conflict.as_ref();
         let (user, run) = match &workspace.locked_by {
             Some(LockedBy::User(name)) => (Some(name.as_str()), None),
             Some(LockedBy::Run(id)) => (None, Some(id.as_str())),
@@ -403,9 +369,9 @@ impl<'a> WorkspaceJson<'a> {
             name: &workspace.name,
             description: workspace.description.as_deref().unwrap_or_default(),
             auto_apply: workspace.auto_apply,
-            status: warnings.status(&workspace.id).map(SnakeCase),
-            auto_apply_pause: warnings.pause(&workspace.id),
-            branch: warnings.branch(&workspace.id),
+            status: SnakeCase(&workspace.status),
+            auto_apply_pause: conditions.pause.as_ref(),
+            branch: conditions.branch.as_ref(),
             terraform_version: workspace.terraform_version_in_use(),
             working_directory: &workspace.working_directory,
             locked: workspace.locked,
@@ -423,7 +389,7 @@ impl<'a> WorkspaceJson<'a> {
             removed_at: workspace.signalbox.removed_at,
             held: notice.is_some_and(|notice| notice.held),
             notice: notice.map(|notice| notice.message.as_str()),
-            interruption: warnings.interruption(&workspace.id).map(|one| InterruptionJson {
+            interruption: conditions.interruption.as_ref().map(|one| InterruptionJson {
                 repository: &one.repository,
                 since: one.since,
                 reason: &one.reason,

@@ -47,7 +47,7 @@ async fn print(id: &str, only: Option<Stage>, context: &Context) -> Result<Exit,
         output.document(&json!({ "run": run.id, "logs": documents }), false)?;
     } else if empty {
         let what = only.map_or_else(|| "log".to_owned(), |stage| format!("{stage} log"));
-        output.note(&format!("{id} has no {what}: it is {}", terminal::line(run.status_label())));
+        output.note(&format!("{id} has no {what}: it is {}", terminal::line(run.label())));
     }
     Ok(Exit::Success)
 }

@@ -1,4 +1,4 @@
-//! Resolves user-supplied names. A run is identified by its ID, an ID prefix, its workspace, `latest`, `waiting` or `failed`.
+//! Resolves user-supplied names. A run is identified by its ID, an ID prefix, its workspace, `latest`, `waiting`, `failed` or `drifted`.
 
 use client::{ClientError, Run, RunFilter, RunSearch, Workspace};
 
@@ -10,7 +10,8 @@ use super::terminal;
 /// Selects the newest run visible to the user.
 pub(crate) const LATEST: &str = "latest";
 /// Select each workspace's current such run.
-pub(crate) const SELECTORS: [&str; 2] = ["waiting", "failed"];
+pub(crate) const SELECTORS: [&str; 3] = ["waiting", "failed", DRIFTED];
+pub(crate) const DRIFTED: &str = "drifted";
 /// `run-` and 16 characters.
 const RUN_ID_LENGTH: usize = 20;
 /// How many recent runs are searched for an ID prefix.
@@ -48,6 +49,11 @@ pub(crate) async fn run_id(meant: &str, context: &Context) -> Result<String, Fai
         Some(current) => Ok(current.id.clone()),
         None => newest_of(&workspace, context).await,
     }
+}
+
+/// Whether the name selects the workspaces that have drifted, because none is called so.
+pub(crate) async fn means_drifted(name: &str, context: &Context) -> bool {
+    name == DRIFTED && matches!(context.client.workspace(name).await, Err(ClientError::NotFound(_)))
 }
 
 /// Like [`run_id`], but a workspace name selects the last run that applied code there.

@@ -53,9 +53,9 @@ pub(crate) fn commands(steps: &[Step], paint: Paint) -> Vec<String> {
 }
 
 /// The command for what the daemon offers.
-fn offered(run: &Run, next: &NextStep) -> Option<Step> {
+fn offered(run: &Run) -> Option<Step> {
     let id = &run.id;
-    let (command, description) = match next.offer? {
+    let (command, description) = match run.next_step().offer? {
         Offer::Apply => (confirm_command(id), "apply the plan"),
         Offer::ApplyLater => (confirm_command(id), "apply the plan when that is possible"),
         Offer::ApproveAndApply => (confirm_command(id), "approve and apply the plan"),
@@ -70,13 +70,12 @@ fn offered(run: &Run, next: &NextStep) -> Option<Step> {
     Some(Step { command, description })
 }
 
-/// Returns the actions available to the user, starting with the one that `next` offers. A run's own document has a `next` only if it
-/// has a reason to wait.
-pub(crate) fn next_steps(run: &Run, next: Option<&NextStep>) -> Vec<Step> {
+/// Returns the actions available to the user, starting with the one that the daemon offers.
+pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
     let (can, may, id) = (run.actions, run.permissions, &run.id);
-    let mut steps = Vec::from_iter(next.and_then(|next| offered(run, next)));
-    let other = next.and_then(|next| next.other_run.as_ref());
-    steps.extend(other.map(|other| Step {
+    let next = run.next_step();
+    let mut steps = Vec::from_iter(offered(run));
+    steps.extend(next.other_run.as_ref().map(|other| Step {
         command: format!("signalbox run show {other}"),
         description: "look at that run",
     }));
@@ -85,12 +84,6 @@ pub(crate) fn next_steps(run: &Run, next: Option<&NextStep>) -> Vec<Step> {
             steps.push(Step { command, description: does });
         }
     };
-    step(
-        next.is_none() && run.can_override(),
-        override_command(id, "policy-failed"),
-        "override the failed policies",
-    );
-    step(next.is_none() && run.can_confirm(), confirm_command(id), "apply the plan");
     let works = !run.is_final() && !run.awaits_user();
     step(works, format!("signalbox logs -f {id}"), "follow its log");
     // One code is enough: the override ends every wait for other workspaces.
@@ -101,7 +94,7 @@ pub(crate) fn next_steps(run: &Run, next: Option<&NextStep>) -> Vec<Step> {
         step(may.can_force_execute, override_command(id, &held.code), "discard the held run, and go first");
     }
     step(run.can_waive(), override_command(id, "plan-failed"), "let its pull request be merged");
-    let has_warnings = next.is_some_and(|next| !next.warnings.is_empty());
+    let has_warnings = !next.warnings.is_empty();
     step(
         has_warnings && can.is_discardable && may.can_discard && !run.plan_only,
         format!("signalbox run replan {id}"),
@@ -121,11 +114,11 @@ pub(crate) fn next_steps(run: &Run, next: Option<&NextStep>) -> Vec<Step> {
 }
 
 /// Says in one line what comes after a decision. If the run now waits for another user, that is whom it waits for.
-pub(crate) fn hint(run: &Run, next: Option<&NextStep>) -> Option<String> {
-    match next {
+pub(crate) fn hint(run: &Run) -> Option<String> {
+    match run.next_step() {
         _ if run.is_final() => None,
-        Some(next) if next.offer.is_none() && run.awaits_user() => Some(next.with_notes()),
-        _ => next_steps(run, next).first().map(|step| format!("{} with: {}", step.description, step.command)),
+        next if next.offer.is_none() && run.awaits_user() => Some(next.with_notes()),
+        _ => next_steps(run).first().map(|step| format!("{} with: {}", step.description, step.command)),
     }
 }
 
@@ -138,23 +131,17 @@ mod tests {
     use crate::sample::run;
 
     fn commands(run: &Run) -> Vec<String> {
-        next_steps(run, None).into_iter().map(|step| step.command.replace(" run-1", "")).collect()
+        next_steps(run).into_iter().map(|step| step.command.replace(" run-1", "")).collect()
     }
 
     #[test]
     fn hint_names_whom_the_run_waits_for() {
-        let waiting = run(State::NeedsConfirmation, |run| run.permissions = samples::permissions(true));
-        let mut next = NextStep {
-            sentence: "Waiting for approval by bob.".to_owned(),
-            warnings: vec!["A newer commit exists.".to_owned()],
-            ..NextStep::default()
-        };
-        assert_eq!(hint(&waiting, Some(&next)).unwrap(), "Waiting for approval by bob.");
-        next.offer = Some(Offer::Approve);
-        assert_eq!(
-            hint(&waiting, Some(&next)).unwrap(),
-            "approve the plan with: signalbox run confirm run-1"
-        );
+        let mut waiting = run(State::NeedsConfirmation, |run| run.permissions = samples::permissions(true));
+        waiting.resource.attributes.signalbox.standing.next_step =
+            NextStep { sentence: "Waiting for approval by bob.".to_owned(), ..NextStep::default() };
+        assert_eq!(hint(&waiting).unwrap(), "Waiting for approval by bob.");
+        waiting.resource.attributes.signalbox.standing.next_step.offer = Some(Offer::Approve);
+        assert_eq!(hint(&waiting).unwrap(), "approve the plan with: signalbox run confirm run-1");
     }
 
     #[test]
@@ -162,19 +149,15 @@ mod tests {
         let allowed = |state, all| run(state, |run| run.permissions = samples::permissions(all));
         let waiting = allowed(State::NeedsConfirmation, true);
         assert_eq!(commands(&waiting), ["signalbox run confirm", "signalbox run discard", "signalbox logs"]);
-        assert_eq!(waiting.waits_for_others(), None);
 
         let reader = allowed(State::NeedsConfirmation, false);
         assert_eq!(commands(&reader), ["signalbox logs"]);
-        assert!(reader.waits_for_others().unwrap().contains("write access"));
 
         let overridable = allowed(State::PolicyOverride, true);
         assert_eq!(
             commands(&overridable),
             ["signalbox run override policy-failed --reason TEXT", "signalbox run discard", "signalbox logs"]
         );
-        let reader = allowed(State::PolicyOverride, false);
-        assert!(reader.waits_for_others().unwrap().contains("an owner"));
 
         let planning = allowed(State::Planning(Work::Executing(Execution::Running)), true);
         assert_eq!(commands(&planning), ["signalbox logs -f", "signalbox run cancel"]);

@@ -38,7 +38,7 @@ impl Paint {
 
     /// The name of a run's state in its colour.
     pub(crate) fn state(self, run: &Run) -> String {
-        self.with(state(run), &super::terminal::line(run.status_label()))
+        self.with(state(run), &super::terminal::line(run.label()))
     }
 }
 

@@ -8,6 +8,9 @@ use wire::{RunAttributes, samples};
 pub(crate) fn run(state: State, change: impl FnOnce(&mut RunAttributes)) -> Run {
     let mut run = samples::run(state);
     change(&mut run.attributes);
+    let may = run.permissions;
+    run.attributes.signalbox.standing =
+        samples::standing(state, may.can_apply || may.can_override_policy_check);
     let document = serde_json::to_string(&samples::document(run)).unwrap();
     Run::from_document(&document).unwrap()
 }

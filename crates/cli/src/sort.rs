@@ -24,7 +24,7 @@ impl Sort {
         (name, run): (&str, Option<&'r Run>),
         (other_name, other): (&str, Option<&'r Run>),
     ) -> Ordering {
-        let state = |run: &'r Run| (run.awaits_user(), !run.is_final(), run.is_errored(), run.status_label());
+        let state = |run: &'r Run| (run.awaits_user(), !run.is_final(), run.is_errored(), run.label());
         match self {
             Self::Name => name.cmp(other_name),
             Self::State => other.map(state).cmp(&run.map(state)),

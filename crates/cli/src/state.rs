@@ -82,7 +82,16 @@ async fn force_unlock(name: &str, lock_id: String, context: &Context) -> Result<
 /// Prints the resource addresses, like `terraform state list`.
 async fn list(name: &str, context: &Context) -> Result<(), Failure> {
     let workspace = names::workspace(name, context).await?;
-    let addresses = context.client.current_addresses(&workspace.id).await?;
+    let addresses = match workspace.backend() {
+        Some(backend) => {
+            let backend = terminal::line(backend);
+            context
+                .output
+                .note(&format!("the state is in the {backend} backend, so this is as of the last run"));
+            Some(context.client.known_addresses(&workspace.id).await?)
+        }
+        None => context.client.current_addresses(&workspace.id).await?,
+    };
     let addresses = addresses.ok_or_else(|| no_state(&workspace))?;
     if context.output.json {
         return context.output.document(&json!({ "resources": addresses }), false);
@@ -232,7 +241,13 @@ async fn locked(
 
 async fn history(name: &str, context: &Context) -> Result<(), Failure> {
     let workspace = names::workspace(name, context).await?;
-    let found = context.client.state_history(&workspace.id).await?;
+    let mut versions = Vec::new();
+    let mut next = Some(1);
+    while let Some(number) = next {
+        let page = context.client.state_history(&workspace.id, number, 100).await?;
+        next = page.next_page().filter(|next| *next > number);
+        versions.extend(page.items);
+    }
     if context.output.json {
         let shape = |version: &client::StateHistoryEntry| {
             let StateVersionAttributes { serial, created_at, terraform_version, size, .. } =
@@ -242,15 +257,15 @@ async fn history(name: &str, context: &Context) -> Result<(), Failure> {
                 "size": size, "created_by": version.user, "run": version.run,
             })
         };
-        let states: Vec<_> = found.items.iter().map(shape).collect();
+        let states: Vec<_> = versions.iter().map(shape).collect();
         return context.output.document(&json!({ "states": states }), false);
     }
-    if found.items.is_empty() {
+    if versions.is_empty() {
         return Err(no_state(&workspace));
     }
     let now = Timestamp::now();
     let mut table = Table::new(["SERIAL", "MADE", "TERRAFORM", "SIZE", "ID", "BY", "RUN"]);
-    for version in &found.items {
+    for version in &versions {
         let of = &version.attributes;
         table.row([
             of.serial.to_string().into(),

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use jiff::Timestamp;
-use wire::{Overview, OverviewItem, Turn};
+use wire::{Overview, OverviewItem, StatusSummary, Turn};
 
 use super::context::Context;
 use super::failure::Failure;
@@ -62,6 +62,10 @@ fn describe(item: &OverviewItem, now: Timestamp, paint: Paint) -> String {
 /// The command that shows an item.
 fn command(item: &OverviewItem) -> Option<String> {
     match (&item.run, &item.change, &item.workspaces[..]) {
+        (.., [only]) if item.is_drift => Some(format!("signalbox drift show {only}")),
+        _ if item.is_drift && item.status == StatusSummary::Drifted.label() => {
+            Some("signalbox change show drifted".to_owned())
+        }
         (Some(run), ..) => Some(format!("signalbox run show {run}")),
         (None, Some(change), _) => Some(format!("signalbox change show {change}")),
         (None, None, [first, ..]) => Some(format!("signalbox workspace show {first}")),

@@ -13,8 +13,7 @@ use super::json_output::{WorkspaceJson, snake_case};
 use super::manage::workspaces;
 use super::paint::{self, Paint};
 use super::table::{Cell, Table};
-use super::workspace_warnings::{self, Warnings};
-use super::{names, terminal, time};
+use super::{names, terminal, time, workspace_warnings};
 
 pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<(), Failure> {
     let client = &context.client;
@@ -24,18 +23,16 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
             let filter =
                 WorkspaceFilter { search, tags: tag, with_labels: true, ..WorkspaceFilter::default() };
             let is_filtered = project.is_some() || filter != WorkspaceFilter::default();
-            let (found, warnings) =
-                tokio::join!(find(&filter, project.as_deref(), context), Box::pin(Warnings::load(context)));
-            let mut found = found?;
+            let mut found = find(&filter, project.as_deref(), context).await?;
             found.sort_by(|one, other| {
                 let [one, other] = [one, other].map(|row| (row.name.as_str(), row.current_run.as_deref()));
                 sort.compare(one, other)
             });
-            list(&found, &warnings?, is_filtered, context)
+            list(&found, is_filtered, context)
         }
         WorkspaceCommand::Show { workspace } => {
             let found = names::workspace(&workspace.workspace, context).await?;
-            show(&client.labeled_workspace(&found.id).await?, &Warnings::load(context).await?, context).await
+            show(&client.labeled_workspace(&found.id).await?, context).await
         }
         WorkspaceCommand::Create { name, options } => {
             done(&workspaces::create(name, &options, context).await?, "created", context).await
@@ -76,8 +73,7 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
 async fn done(workspace: &Workspace, what: &str, context: &Context) -> Result<(), Failure> {
     if context.output.json {
         let workspace = context.client.labeled_workspace(&workspace.id).await?;
-        let warnings = Warnings::load(context).await?;
-        return context.output.document(&WorkspaceJson::new(&workspace, &warnings), false);
+        return context.output.document(&WorkspaceJson::new(&workspace), false);
     }
     context.output.print(&format!("{}: {what}\n", terminal::line(&workspace.name)))
 }
@@ -102,15 +98,10 @@ pub(super) async fn find(
     Ok(all)
 }
 
-fn list(
-    workspaces: &[Workspace],
-    warnings: &Warnings,
-    is_filtered: bool,
-    context: &Context,
-) -> Result<(), Failure> {
+fn list(workspaces: &[Workspace], is_filtered: bool, context: &Context) -> Result<(), Failure> {
     let output = context.output;
     if output.json {
-        let shapes: Vec<_> = workspaces.iter().map(|one| WorkspaceJson::new(one, warnings)).collect();
+        let shapes: Vec<_> = workspaces.iter().map(WorkspaceJson::new).collect();
         return output.document(&json!({ "workspaces": shapes }), false);
     }
     if workspaces.is_empty() {
@@ -121,8 +112,8 @@ fn list(
         });
         return Ok(());
     }
-    output.print(&list_text(workspaces, warnings, Timestamp::now(), output.width, output.paint))?;
-    for warning in warnings.about(workspaces, Timestamp::now()) {
+    output.print(&list_text(workspaces, Timestamp::now(), output.width, output.paint))?;
+    for warning in workspace_warnings::about(workspaces, Timestamp::now()) {
         output.note(&format!(
             "{} {}",
             output.notes.with(paint::ATTENTION, "warning:"),
@@ -132,13 +123,7 @@ fn list(
     Ok(())
 }
 
-fn list_text(
-    workspaces: &[Workspace],
-    warnings: &Warnings,
-    now: Timestamp,
-    width: Option<usize>,
-    paint: Paint,
-) -> String {
+fn list_text(workspaces: &[Workspace], now: Timestamp, width: Option<usize>, paint: Paint) -> String {
     let checks_drift = workspaces.iter().any(|one| one.signalbox.drift.is_some());
     let mut table = Table::new([
         "NAME",
@@ -146,6 +131,7 @@ fn list_text(
         "PLAN",
         "RUN",
         "CHANGED",
+        "STATUS",
         "LOCKED BY",
         if checks_drift { "DRIFT" } else { "" },
         "PROJECT",
@@ -158,16 +144,19 @@ fn list_text(
             // The run has its own column.
             Some(LockedBy::Run(_)) | None => String::new(),
         };
-        let label = warnings.label(&workspace.id);
+        let status = &workspace.status;
+        let labels = terminal::line(&status.labels.join(", "));
+        let label = if labels.is_empty() { labels } else { format!(" ({labels})") };
         table.row([
             (terminal::line(&workspace.name) + &label).into(),
             run.map_or_else(
                 || Cell::styled("no runs yet", paint::FAINT),
-                |run| Cell::styled(terminal::line(run.status_label()), paint::state(run)),
+                |run| Cell::styled(terminal::line(run.label()), paint::state(run)),
             ),
             Cell::counts(run.and_then(client::Run::plan_counts)),
             run.map(|run| terminal::line(&run.id)).unwrap_or_default().into(),
             time::ago(workspace.latest_change_at, now).into(),
+            Cell::styled(status.summary.label(), paint::tone(status.tone())),
             Cell::styled(locked_by, paint::ATTENTION),
             workspace.signalbox.drift.as_ref().map_or_else(
                 || String::new().into(),
@@ -180,16 +169,16 @@ fn list_text(
     table.render(width, paint)
 }
 
-async fn show(workspace: &Workspace, warnings: &Warnings, context: &Context) -> Result<(), Failure> {
+async fn show(workspace: &Workspace, context: &Context) -> Result<(), Failure> {
     let (output, settings) = (context.output, context.client.file_settings(&workspace.id).await?);
     let governance = context.client.governance(&workspace.id).await?;
     if output.json {
-        let mut shape = json!(WorkspaceJson::new(workspace, warnings));
+        let mut shape = json!(WorkspaceJson::new(workspace));
         shape["file_settings"] = json!(settings);
         shape["governance"] = snake_case(&governance);
         return output.document(&shape, false);
     }
-    let mut text = show_text(workspace, warnings, Timestamp::now(), output.paint);
+    let mut text = show_text(workspace, Timestamp::now(), output.paint);
     text += &super::governance::sections(&workspace.name, &governance, output.paint);
     for (title, settings) in settings.sections() {
         let mut table = Table::new([title, ""]);
@@ -201,7 +190,7 @@ async fn show(workspace: &Workspace, warnings: &Warnings, context: &Context) -> 
     output.print(&text)
 }
 
-fn show_text(workspace: &Workspace, warnings: &Warnings, now: Timestamp, paint: Paint) -> String {
+fn show_text(workspace: &Workspace, now: Timestamp, paint: Paint) -> String {
     let mut text = paint.with(paint::HEADING, &terminal::line(&workspace.name)) + "\n";
     let mut field = |name: &str, value: &str| {
         if !value.is_empty() {
@@ -212,10 +201,10 @@ fn show_text(workspace: &Workspace, warnings: &Warnings, now: Timestamp, paint: 
     field("Id", &terminal::line(&workspace.id));
     let removed_at = workspace.signalbox.removed_at;
     field("Removed", &removed_at.map(|at| time::exact_and_ago(at, now)).unwrap_or_default());
-    if let Some(notice) = warnings.notice(&workspace.id) {
+    if let Some(notice) = &workspace.conditions.conflict {
         field("Warning", &paint.with(paint::ATTENTION, &terminal::line(&notice.message)));
     }
-    if let Some(interruption) = warnings.interruption(&workspace.id) {
+    if let Some(interruption) = &workspace.conditions.interruption {
         let warning = workspace_warnings::describe(interruption, "this workspace", now);
         field("Warning", &paint.with(paint::ATTENTION, &terminal::line(&warning)));
     }
@@ -226,16 +215,15 @@ fn show_text(workspace: &Workspace, warnings: &Warnings, now: Timestamp, paint: 
     let run = workspace.current_run.as_deref();
     field("State", &run.map_or_else(|| "no runs yet".to_owned(), |run| paint.state(run)));
     field("Run", &run.map(|run| terminal::line(&run.id)).unwrap_or_default());
-    if let Some(status) = warnings.status(&workspace.id) {
-        let is_flagged = status.summary == wire::StatusSummary::Flagged;
-        let remark = if is_flagged { "its plans wait for a person" } else { &status.remark };
-        field("Status", &terminal::line(&format!("{}: {remark}", status.summary.label())));
-        for flag in &status.flags {
-            let line = format!("{}, {}. {}", flag.message, time::ago(flag.at, now), flag.advice);
-            field("Flag", &paint.with(paint::ATTENTION, &terminal::line(&line)));
-        }
+    let status = &workspace.status;
+    let is_flagged = status.summary == wire::StatusSummary::Flagged;
+    let remark = if is_flagged { "its plans wait for a person" } else { &status.remark };
+    field("Status", &terminal::line(&format!("{}: {remark}", status.summary.label())));
+    for flag in &status.flags {
+        let line = format!("{}, {}. {}", flag.message, time::ago(flag.at, now), flag.advice);
+        field("Flag", &paint.with(paint::ATTENTION, &terminal::line(&line)));
     }
-    if let Some(branch) = warnings.branch(&workspace.id).filter(|branch| branch.behind.is_some()) {
+    if let Some(branch) = workspace.conditions.branch.as_ref().filter(|branch| branch.behind.is_some()) {
         field("Branch", &terminal::line(&branch.describe()));
     }
     field("Lock", &lock(workspace, now));

@@ -19,14 +19,20 @@ pub enum Decision {
     Confirm,
     /// Discard the runs.
     Discard,
+    /// Discard the runs, and cancel those in progress.
+    Cancel,
+    /// Override the failed policies.
+    Override,
 }
 
 impl Decision {
-    /// `confirm` or `discard`.
+    /// Its name in the API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Confirm => "confirm",
             Self::Discard => "discard",
+            Self::Cancel => "cancel",
+            Self::Override => "override",
         }
     }
 }
@@ -45,7 +51,7 @@ impl PlanFingerprint {
         let (mut until, mut digest) = (0, Md5::new());
         for run in runs.into_iter().filter(|run| run.can_confirm) {
             until = until.max(run.since.as_microsecond());
-            digest.update(format!("{} {}\n", run.token, run.needs_explicit_selection()));
+            digest.update(format!("{} {}\n", run.standing.token, run.needs_explicit_selection()));
         }
         Self {
             until,
@@ -128,7 +134,7 @@ impl Client {
         }
     }
 
-    /// Confirms or discards runs of a change, and returns a result for each. After a failed request, it sends no further one.
+    /// Decides on runs of a change, and returns a result for each. After a failed request, it sends no further one.
     /// Calls `progress` with the number of results so far, before each request.
     ///
     /// # Errors

@@ -31,47 +31,16 @@ impl Client {
 
     /// The visible workspaces that are blocked, or were removed and still have resources.
     pub async fn workspace_notices(&self) -> Result<Vec<WorkspaceNotice>, ClientError> {
-        self.of_workspaces("workspace-notices", None).await
+        self.of_workspaces("workspace-notices").await
     }
 
     /// The pauses of auto-apply in the visible workspaces.
     pub async fn auto_apply_pauses(&self) -> Result<Vec<wire::AutoApplyPause>, ClientError> {
-        self.of_workspaces("auto-apply-pauses", None).await
+        self.of_workspaces("auto-apply-pauses").await
     }
 
-    /// The status of each visible workspace.
-    pub async fn workspace_statuses(&self) -> Result<Vec<wire::WorkspaceStatus>, ClientError> {
-        self.of_workspaces("workspace-statuses", None).await
-    }
-
-    /// The statuses of these workspaces.
-    pub async fn statuses_of(
-        &self,
-        workspaces: &[crate::Workspace],
-    ) -> Result<Vec<wire::WorkspaceStatus>, ClientError> {
-        if workspaces.is_empty() {
-            return Ok(Vec::new());
-        }
-        let ids = Vec::from_iter(workspaces.iter().map(|workspace| workspace.id.as_str())).join(",");
-        self.of_workspaces("workspace-statuses", Some(("workspaces", &ids))).await
-    }
-
-    /// Whether the visible workspaces, or the one with this ID, have applied their branches. Those that watch no repository are
-    /// left out.
-    pub async fn branch_statuses(
-        &self,
-        workspace: Option<&str>,
-    ) -> Result<Vec<wire::BranchStatus>, ClientError> {
-        self.of_workspaces("branch-statuses", workspace.map(|id| ("workspace", id))).await
-    }
-
-    async fn of_workspaces<T: serde::de::DeserializeOwned>(
-        &self,
-        list: &str,
-        filter: Option<(&'static str, &str)>,
-    ) -> Result<Vec<T>, ClientError> {
+    async fn of_workspaces<T: serde::de::DeserializeOwned>(&self, list: &str) -> Result<Vec<T>, ClientError> {
         let url = self.extension_url(["organizations", self.organization().await?, list]);
-        let query = Vec::from_iter(filter.map(|(name, value)| (name, value.to_owned())));
-        self.get_json(url, &query).await
+        self.get_json(url, &[]).await
     }
 }

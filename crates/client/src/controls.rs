@@ -1,6 +1,8 @@
 //! Approvals and freezes.
 
-use wire::{Comment, Freeze, Governance, NewConfirmation, NewFreeze, PermittedUsers, RunApprovals};
+use wire::{
+    Comment, Freeze, Governance, NewConfirmation, NewFreeze, PermittedUsers, RunApprovals, ShownPlan,
+};
 
 use crate::{Client, ClientError};
 
@@ -8,9 +10,14 @@ impl Client {
     /// Confirms a plan. Unlike [`RunAction::Apply`](crate::RunAction::Apply), this also succeeds if the apply has to wait for approvals or a freeze.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if the run does not wait for a confirmation.
-    pub async fn confirm_run(&self, id: &str, comment: Option<&str>) -> Result<(), ClientError> {
-        let body = NewConfirmation { comment: comment.map(str::to_owned), override_freeze: None };
+    /// [`ClientError::Conflict`] if the run does not wait for a confirmation, or is no longer as it was `shown`.
+    pub async fn confirm_run(
+        &self,
+        id: &str,
+        comment: Option<&str>,
+        shown: Option<ShownPlan>,
+    ) -> Result<(), ClientError> {
+        let body = NewConfirmation { comment: comment.map(str::to_owned), override_freeze: None, shown };
         self.act(self.extension_url(["runs", id, "actions", "confirm"]), &body).await
     }
 
@@ -21,11 +28,6 @@ impl Client {
     pub async fn withdraw_confirmation(&self, id: &str, comment: Option<&str>) -> Result<(), ClientError> {
         let body = Comment { comment: comment.map(str::to_owned) };
         self.act(self.extension_url(["runs", id, "actions", "withdraw"]), &body).await
-    }
-
-    /// Returns what happens next to a run, and what the caller can do about it.
-    pub async fn next_step(&self, id: &str) -> Result<wire::NextStep, ClientError> {
-        self.get_json(self.extension_url(["runs", id, "next-step"]), &[]).await
     }
 
     /// Returns who has confirmed a plan, and who still can approve it.
@@ -47,11 +49,6 @@ impl Client {
     ) -> Result<Vec<RunApprovals>, ClientError> {
         let url = self.extension_url(["organizations", self.organization().await?, "approvals"]);
         self.get_json(url, &[("first", first.to_string()), ("count", count.to_string())]).await
-    }
-
-    /// Returns whether a workspace is up to date, behind, paused or partly applied.
-    pub async fn workspace_status(&self, workspace_id: &str) -> Result<wire::WorkspaceStatus, ClientError> {
-        self.get_json(self.extension_url(["workspaces", workspace_id, "status"]), &[]).await
     }
 
     /// Returns the order, rules, freezes and policy sets that bind a workspace.

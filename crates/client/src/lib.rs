@@ -36,6 +36,7 @@ mod organization;
 mod overrides;
 mod page;
 mod planned;
+mod queue;
 mod raw;
 mod recovery;
 mod resources;
@@ -62,8 +63,9 @@ pub use notifications::{DEFAULT_TRIGGERS, TRIGGERS, notification_host};
 pub use organization::Member;
 pub use page::Page;
 pub use planned::Planned;
+pub use queue::QueuedRun;
 pub use raw::{RawRequest, RawResponse};
-pub use run::{Run, RunEvent, TaskStage, Tone};
+pub use run::{Run, RunEvent};
 pub use runs::{RUN_OPERATIONS, RunAction, RunFilter, RunSearch};
 pub use state_history::{StateDiff, StateHistoryEntry};
 pub use stream::{LogChunk, Update};
@@ -71,7 +73,7 @@ pub use variables::{AttachedSet, Scope, VariableOwner};
 pub use wire::{
     Account, Apply, Assessment, AuditEntry, AuditResource, CheckedPolicy, CheckedSet, DriftStatus,
     ModuleVersion, NewRun, Plan, PolicyCheck, RegistryModule, ResourceCounts, RunState, StateOutput,
-    StateVersion, SyncedRepository, VcsExplanation, WorkspaceSource,
+    StateVersion, SyncedRepository, Tone, VcsExplanation, WorkspaceSource,
 };
 pub use workspace::{LockedBy, Workspace};
 pub use workspace_settings::{ACCESS_LEVELS, Grant};

@@ -14,9 +14,15 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError::Invalid`] for an unknown code or a blank reason. [`ClientError::Conflict`] if the run does not have a
-    /// code, or the override is refused.
-    pub async fn override_run(&self, id: &str, codes: &[String], reason: &str) -> Result<(), ClientError> {
-        let body = NewOverride { codes: codes.to_vec(), reason: reason.to_owned() };
+    /// code, the override is refused, or its token is not among those that were `shown`.
+    pub async fn override_run(
+        &self,
+        id: &str,
+        codes: &[String],
+        reason: &str,
+        shown: Option<Vec<String>>,
+    ) -> Result<(), ClientError> {
+        let body = NewOverride { codes: codes.to_vec(), reason: reason.to_owned(), shown };
         self.act(self.extension_url(["runs", id, "actions", "override"]), &body).await
     }
 }

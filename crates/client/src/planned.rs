@@ -3,7 +3,7 @@
 use review::edits::Edits;
 use review::{Filter, Review};
 
-use crate::{Client, ClientError};
+use crate::{Client, ClientError, Run};
 
 /// What a reviewer can read about a run's plan.
 #[derive(Debug, Clone, PartialEq)]
@@ -28,7 +28,12 @@ impl Planned {
 
 impl Client {
     /// Fetches the review of a run's plan, with the edits that `filter` selects.
-    pub async fn planned(&self, run_id: &str, filter: &Filter) -> Result<Planned, ClientError> {
+    pub async fn planned(&self, run: &Run, filter: &Filter) -> Result<Planned, ClientError> {
+        // A plan that has ended since the run was read does not belong with it.
+        if run.plan_counts().is_none() {
+            return Ok(Planned::Nothing);
+        }
+        let run_id = &run.id;
         let fetch = async {
             let Some(review) = self.review(run_id).await? else { return Ok(Planned::Nothing) };
             let Some(edits) = self.edits(run_id, filter).await? else { return Ok(Planned::Nothing) };

@@ -34,12 +34,11 @@ impl Run {
         let kept = self.variables.iter().filter(|variable| given.iter().all(|one| one.key != variable.key));
         let kept =
             kept.filter_map(|one| Some(RunVariable { key: one.key.clone(), value: one.value.clone()? }));
-        let subject: String = self.message.lines().next().unwrap_or_default().chars().take(200).collect();
         NewRun {
             exclude_addrs: self.signalbox.exclude_addrs.clone(),
             retry_of: Some(self.id.clone()),
             options: self.options.0.clone(),
-            message: Some(format!("Retry of {}: {subject}", self.id)),
+            message: Some(self.message.clone()),
             is_destroy: self.is_destroy,
             plan_only: Some(self.plan_only),
             auto_apply: Some(false),

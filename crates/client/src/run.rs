@@ -1,14 +1,14 @@
-//! Runs, run events and task stages, with their included resources.
+//! Runs and run events, with their included resources.
 
 use std::ops::Deref;
 
 use jiff::Timestamp;
-use lifecycle::catalog::{BlockerKind, ReasonKind};
+use lifecycle::catalog::BlockerKind;
 use lifecycle::{Progress, Stage, State};
 use wire::{
     ApplyAttributes, CommentAttributes, ConfigurationVersionAttributes, Included, IngressAttributes,
-    IngressAttributesAttributes, One, PlanAttributes, RunAttributes, RunEventAttributes,
-    TaskResultAttributes, TaskStageAttributes, UserAttributes, WorkspaceAttributes,
+    IngressAttributesAttributes, NextStep, One, PlanAttributes, RunAttributes, RunEventAttributes, Tone,
+    UserAttributes, WorkspaceAttributes,
 };
 
 use crate::document::{FromDocument, Result, linked};
@@ -20,6 +20,8 @@ pub struct Run {
     pub resource: wire::Run,
     /// The workspace's name, if included.
     pub workspace_name: Option<String>,
+    /// The organization's name, if the workspace was included.
+    pub organization: Option<String>,
     /// The creator's name, or their ID if the name was not included.
     pub created_by: Option<String>,
     /// The plan, if included.
@@ -83,48 +85,49 @@ impl Run {
         if self.waits_for().is_some() { &self.signalbox.wait_reasons } else { &[] }
     }
 
-    /// A warning for approvers, if a newer commit has changed the workspace's code.
-    pub fn outdated_warning(&self) -> Option<String> {
-        let newer = self.signalbox.newer_commit.as_ref()?;
-        Some(format!("This plan is outdated: the newer commit {newer:.10} changes this workspace."))
+    /// The status for display.
+    pub fn label(&self) -> &str {
+        &self.signalbox.standing.label
     }
 
-    /// The warnings that a confirmation accepts, as sentences.
-    pub fn warnings(&self) -> Vec<String> {
-        let newer = ReasonKind::NewerCommit.description().code;
-        let others = self.signalbox.wait_reasons.iter().filter(|reason| reason.code != newer);
-        let others = others.filter_map(|reason| {
-            Some(format!("Check this plan, because {}.", reason.warning.as_ref()?.text))
-        });
-        self.outdated_warning().into_iter().chain(others).collect()
+    /// The colour of [`Self::label`].
+    pub fn tone(&self) -> Tone {
+        self.signalbox.standing.tone
     }
 
-    /// Identifies each of [`Self::warnings`]. The keys contain no spaces.
-    pub fn warning_keys(&self) -> Vec<String> {
-        let keys =
-            self.signalbox.wait_reasons.iter().filter_map(|reason| Some(&reason.warning.as_ref()?.key));
-        self.signalbox.newer_commit.iter().chain(keys).cloned().collect()
-    }
-
-    /// Whether the plan has a warning whose key is not among those that the user has `seen`.
-    pub fn has_warnings_beyond(&self, seen: &[String]) -> bool {
-        self.warning_keys().iter().any(|key| !seen.contains(key))
+    /// What happens next.
+    pub fn next_step(&self) -> &NextStep {
+        &self.signalbox.standing.next_step
     }
 
     /// Whether the plan needs no further confirmation, and waits for something else, such as a freeze.
     pub fn is_confirmed(&self) -> bool {
-        self.signalbox.wait_reasons.iter().any(|reason| reason.is_confirmed)
+        self.signalbox.standing.is_confirmed
+    }
+
+    /// For a list: the next step with its first warning or note, if the run waits for more than the usual confirmation.
+    pub fn wait_sentence(&self) -> Option<String> {
+        let step = self.waits_for().map(|_| self.next_step())?;
+        let detail = step.warnings.iter().chain(&step.notes).next();
+        Some(detail.map_or_else(|| step.sentence.clone(), |detail| format!("{} {detail}", step.sentence)))
+    }
+
+    /// The plan's resource counts, once they are known.
+    pub fn plan_counts(&self) -> Option<wire::PlanCounts> {
+        self.signalbox.plan_counts
+    }
+
+    /// The run's modes other than the default, such as `destroy, auto-apply`.
+    pub fn modes(&self) -> String {
+        let facts = [(self.plan_only, "plan-only"), (self.is_destroy, "destroy")];
+        let facts = facts.into_iter().filter(|(is, _)| *is).map(|(_, name)| name);
+        let auto_apply = self.auto_apply.then_some("auto-apply");
+        Vec::from_iter(facts.chain(self.options.modes()).chain(auto_apply)).join(", ")
     }
 
     /// Whether the plan needs a confirmation, and the user has the permission to apply.
     pub fn can_confirm(&self) -> bool {
         self.actions.is_confirmable && self.permissions.can_apply && !self.is_confirmed()
-    }
-
-    /// Whether it is worth asking for [`Client::overrides`](crate::Client::overrides).
-    pub fn may_have_overrides(&self) -> bool {
-        let own = &self.signalbox;
-        self.waits_for_override() || own.is_overridable || own.is_waivable || !self.wait_reasons().is_empty()
     }
 
     /// Whether the user can override the failed policies now.
@@ -143,34 +146,9 @@ impl Run {
         self.signalbox.is_waivable && self.permissions.can_apply
     }
 
-    /// Whether a failure in another workspace holds the run, so that it needs a user.
-    pub fn is_held(&self) -> bool {
-        self.signalbox.wait_reasons.iter().any(wire::WaitReason::is_hold)
-    }
-
     /// The run's blocker of this kind.
     pub fn wait_reason(&self, kind: BlockerKind) -> Option<&wire::WaitReason> {
         self.signalbox.wait_reasons.iter().find(|reason| reason.code == kind.description().code)
-    }
-
-    /// The state's display name, which also shows a hold, missing approvals, or a confirmation that waits.
-    pub fn state_label(&self) -> &str {
-        wire::WaitReason::summary(&self.signalbox.wait_reasons, self.state_name())
-    }
-
-    /// The next step of a run that waits. [`Client::next_step`](crate::Client::next_step) has one for every run.
-    pub fn next_step(&self) -> Option<&wire::NextStep> {
-        wire::WaitReason::next_step_of(&self.signalbox.wait_reasons)
-    }
-
-    /// Like [`Self::state_label`], but a stage that waits for a slot or an agent is `Queued`.
-    pub fn status_label(&self) -> &str {
-        self.next_step().map_or(self.state_label(), |step| &step.status)
-    }
-
-    /// One sentence for a list about a run that waits for more than the usual confirmation.
-    pub fn wait_sentence(&self) -> Option<String> {
-        Some(wire::WaitReason::sentence(&self.signalbox.wait_reasons, self.waits_for()?))
     }
 
     /// The user who queued the run. For the daemon's runs, the author of the pull request or the commit.
@@ -187,9 +165,11 @@ impl Run {
         user.or_else(proposer).or_else(author).or(self.created_by.as_ref()).map_or("", String::as_str)
     }
 
-    /// The first line of the message, or who started a run without one.
+    /// The first line of the message, or who started a run without one. A pull request's plan says if it skipped the refresh.
     pub fn title(&self) -> String {
-        lifecycle::wire::title(&self.message, self.initiator())
+        let title = lifecycle::wire::title(&self.message, self.initiator());
+        let is_proposed = self.signalbox.commit.as_ref().is_some_and(|commit| commit.pull_request.is_some());
+        if is_proposed && !self.options.refresh { format!("[not refreshed] {title}") } else { title }
     }
 
     /// Whether the run was canceled but has not stopped yet.
@@ -207,18 +187,6 @@ impl Run {
         self.state() == Some(State::PolicyOverride)
     }
 
-    /// Explains who must act, if the run needs an action that the user lacks permission for.
-    pub fn waits_for_others(&self) -> Option<&'static str> {
-        let may = self.permissions;
-        if self.waits_for_override() && !may.can_override_policy_check {
-            return Some(
-                "it is waiting for an owner to override the failed policies, or for a user to discard the run",
-            );
-        }
-        let confirmable = self.actions.is_confirmable && !may.can_apply && !self.is_confirmed();
-        confirmable.then_some("it is waiting for a user with write access to confirm or discard it")
-    }
-
     /// When the run entered its current state, according to its status timestamps.
     pub fn state_since(&self) -> Timestamp {
         self.status_timestamps.values().copied().max().unwrap_or(self.created_at)
@@ -234,6 +202,13 @@ impl Run {
             None if stage == Stage::Plan || self.is_final() => Progress::Begun,
             None => Progress::Ahead,
         }
+    }
+
+    /// Whether the run belongs to the workspace with these names.
+    pub fn is_in(&self, organization: &str, workspace: &str) -> bool {
+        let is =
+            |own: &Option<String>, name: &str| own.as_ref().is_some_and(|own| own.eq_ignore_ascii_case(name));
+        is(&self.organization, organization) && is(&self.workspace_name, workspace)
     }
 
     /// The workspace's ID.
@@ -257,69 +232,13 @@ impl Run {
     }
 }
 
-/// The display category of a run state, which determines its color in every interface.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Tone {
-    /// The run failed.
-    Bad,
-    /// The run needs user action.
-    Waits,
-    /// The run is in progress.
-    Works,
-    /// The run succeeded.
-    Good,
-    /// The run was discarded or canceled.
-    Faint,
-    /// The run has not started.
-    Plain,
-}
-
-impl Tone {
-    /// Returns the display category of `state`.
-    pub fn of(state: &wire::RunState) -> Self {
-        match state.known() {
-            Some(State::PlanErrored(_) | State::ApplyErrored | State::PolicySoftFailed) => Self::Bad,
-            Some(State::Discarded(_) | State::Canceled(_)) => Self::Faint,
-            Some(state) if state.is_final() => Self::Good,
-            Some(state) if state.waits_for_person() => Self::Waits,
-            Some(State::Pending) => Self::Plain,
-            _ => Self::Works,
-        }
-    }
-
-    /// Like [`Self::of`], for a state that is displayed as `label`. A queued stage, or a confirmed plan that waits, needs no user, and is not in progress.
-    pub fn of_label(state: &wire::RunState, label: &str) -> Self {
-        if label.starts_with("Confirmed") || label == lifecycle::next_step::QUEUED {
-            Self::Plain
-        } else {
-            Self::of(state)
-        }
-    }
-}
-
-impl Run {
-    /// Returns the display category of the run's state.
-    pub fn tone(&self) -> Tone {
-        match self.state() {
-            _ if self.is_held() => Tone::Waits,
-            None if self.is_final() => Tone::Good,
-            None if self.awaits_user() => Tone::Waits,
-            _ => Tone::of_label(&self.signalbox.state, self.status_label()),
-        }
-    }
-
-    /// The plan's resource counts, once they are known.
-    pub fn plan_counts(&self) -> Option<wire::PlanCounts> {
-        self.signalbox.plan_counts
-    }
-}
-
 impl FromDocument for Run {
     type Attributes = RunAttributes;
 
     fn from_document_of(run: wire::Run, included: &Included) -> Result<Self> {
         let links = &run.relationships;
-        let workspace = linked(&links.workspace).map(|id| included.get::<WorkspaceAttributes>(id));
+        let workspace =
+            linked(&links.workspace).map(|id| included.get::<WorkspaceAttributes>(id)).transpose()?.flatten();
         let plan = linked(&links.plan).map(|id| included.get::<PlanAttributes>(id));
         let apply = linked(&links.apply).map(|id| included.get::<ApplyAttributes>(id));
         let configuration = linked(&links.configuration_version)
@@ -331,7 +250,9 @@ impl FromDocument for Run {
             .map(|id| included.get::<IngressAttributesAttributes>(&id));
         Ok(Self {
             commit: commit.transpose()?.flatten(),
-            workspace_name: workspace.transpose()?.flatten().map(|workspace| workspace.name.clone()),
+            workspace_name: workspace.as_ref().map(|workspace| workspace.name.clone()),
+            organization: workspace
+                .and_then(|one| linked(&one.relationships.organization).map(str::to_owned)),
             created_by: user_name(linked(&links.created_by), included)?,
             plan: plan.transpose()?.flatten(),
             apply: apply.transpose()?.flatten(),
@@ -377,32 +298,5 @@ impl FromDocument for RunEvent {
             comment: comment.transpose()?.flatten().map(|comment| comment.body.clone()),
             resource: event,
         })
-    }
-}
-
-/// A run task stage with its results.
-#[derive(Debug, Clone, PartialEq)]
-pub struct TaskStage {
-    /// The stage itself.
-    pub resource: wire::TaskStage,
-    /// The result of each task.
-    pub results: Vec<wire::TaskResult>,
-}
-
-impl Deref for TaskStage {
-    type Target = wire::TaskStage;
-
-    fn deref(&self) -> &wire::TaskStage {
-        &self.resource
-    }
-}
-
-impl FromDocument for TaskStage {
-    type Attributes = TaskStageAttributes;
-
-    fn from_document_of(stage: wire::TaskStage, included: &Included) -> Result<Self> {
-        let named = stage.relationships.task_results.to_many();
-        let results = named.iter().map(|result| included.get::<TaskResultAttributes>(&result.id));
-        Ok(Self { results: results.filter_map(Result::transpose).collect::<Result<_>>()?, resource: stage })
     }
 }

@@ -3,9 +3,10 @@
 use apply_progress::ApplyProgress;
 use review::{Review, Values};
 use url::Url;
-use wire::{Attributes as _, Body, Comment, CommentAttributes, CreateRun};
+use wire::{Attributes as _, Body, Comment, CommentAttributes, CreateRun, RunDetails, RunView};
 
-use crate::{Apply, Client, ClientError, NewRun, Page, Plan, PolicyCheck, Run, RunEvent, Stage, TaskStage};
+use crate::document::FromDocument as _;
+use crate::{Apply, Client, ClientError, NewRun, Page, Plan, PolicyCheck, Run, RunEvent, Stage};
 
 /// The related resources to fetch with a run.
 pub(crate) const INCLUDE: (&str, &str) =
@@ -61,7 +62,11 @@ pub struct RunFilter {
 pub struct RunSearch {
     /// A subset of [`RUN_OPERATIONS`].
     pub operations: Vec<String>,
-    /// The user who queued the run.
+    /// The status that lists display.
+    pub label: String,
+    /// Lists only drift checks, or none.
+    pub drift_checks: Option<bool>,
+    /// The user who queued the run, or whose push or pull request did.
     pub user: String,
     /// A prefix of the commit hash.
     pub commit: String,
@@ -86,6 +91,14 @@ impl Client {
         self.get(self.v2(["runs", id]), &[(INCLUDE.0, INCLUDE.1.to_owned())]).await
     }
 
+    /// Fetches a run like [`Self::run`], with the records that belong to it, all as of one moment.
+    pub async fn run_view(&self, id: &str) -> Result<(Run, RunDetails), ClientError> {
+        let url = self.extension_url(["runs", id, "view"]);
+        let view: RunView = self.get_json(url.clone(), &[(INCLUDE.0, INCLUDE.1.to_owned())]).await?;
+        let run = Run::from_document_of(view.run.data, &view.run.included);
+        Ok((run.map_err(|error| self.unexpected(&url, error))?, view.details))
+    }
+
     /// A page of the runs that match the filter, newest first.
     pub async fn runs(&self, filter: &RunFilter, page: u32, size: u32) -> Result<Page<Run>, ClientError> {
         let search = &filter.search;
@@ -104,7 +117,9 @@ impl Client {
         if !filter.statuses.is_empty() {
             query.push(("filter[status]", filter.statuses.join(",")));
         }
+        query.extend(search.drift_checks.map(|only| ("filter[drift_checks]", only.to_string())));
         let searched = [
+            ("filter[label]", &search.label),
             ("search[user]", &search.user),
             ("search[commit]", &search.commit),
             ("search[basic]", &search.text),
@@ -129,11 +144,6 @@ impl Client {
         comment: Option<&str>,
     ) -> Result<(), ClientError> {
         self.act(self.v2(["runs", id, "actions", action.as_str()]), &body(comment)).await
-    }
-
-    /// A run's cause, commit, authors, approvers and engine.
-    pub async fn run_origin(&self, id: &str) -> Result<wire::RunOrigin, ClientError> {
-        self.get_json(self.extension_url(["runs", id, "origin"]), &[]).await
     }
 
     /// The URL of a run's page in the web UI.
@@ -162,12 +172,6 @@ impl Client {
         let mut events: Vec<RunEvent> = page.items;
         events.sort_by_key(|event| event.created_at);
         Ok(events)
-    }
-
-    /// Lists a run's task stages with their results.
-    pub async fn task_stages(&self, run_id: &str) -> Result<Vec<TaskStage>, ClientError> {
-        let query = [("include", "task_results".to_owned())];
-        Ok(self.list(self.v2(["runs", run_id, "task-stages"]), &query).await?.items)
     }
 
     /// Fetches a plan.

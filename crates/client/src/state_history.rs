@@ -65,11 +65,20 @@ fn position(versions: &[StateVersion], wanted: Option<&str>) -> Result<usize, Cl
 }
 
 impl Client {
-    /// The newest state versions of a workspace.
-    pub async fn state_history(&self, workspace_id: &str) -> Result<Page<StateHistoryEntry>, ClientError> {
+    /// A page of a workspace's state versions, newest first.
+    pub async fn state_history(
+        &self,
+        workspace_id: &str,
+        page: u32,
+        size: u32,
+    ) -> Result<Page<StateHistoryEntry>, ClientError> {
         self.list(
             self.v2(["workspaces", workspace_id, "state-versions"]),
-            &[("include", "created_by".to_owned())],
+            &[
+                ("include", "created_by".to_owned()),
+                ("page[number]", page.to_string()),
+                ("page[size]", size.to_string()),
+            ],
         )
         .await
     }

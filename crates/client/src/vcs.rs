@@ -1,8 +1,8 @@
 //! Watched repositories and drift checks.
 
 use wire::{
-    Assessment, AssessmentAttributes, Interruption, One, PullRequestPlanRequest, RunAttributes,
-    SyncedRepository, VcsExplanation,
+    Interruption, One, PullRequestPlanRequest, RunAttributes, SyncedRepository, VcsExplanation,
+    WorkspaceDrift,
 };
 
 use crate::{Client, ClientError, Run};
@@ -73,14 +73,10 @@ impl Client {
         self.run(&queued.data.id).await
     }
 
-    /// The result of a workspace's last drift check.
-    ///
-    /// # Errors
-    /// [`ClientError::NotFound`] if there has been none.
-    pub async fn current_assessment(&self, workspace: &str) -> Result<Assessment, ClientError> {
-        let found: One<AssessmentAttributes> =
-            self.get_json(self.v2(["workspaces", workspace, "current-assessment-result"]), &[]).await?;
-        Ok(found.data)
+    /// The drift of the visible workspaces that have drift detection, or of the one with this ID, by name.
+    pub async fn drift(&self, workspace: Option<&str>) -> Result<Vec<WorkspaceDrift>, ClientError> {
+        let url = self.extension_url(["organizations", self.organization().await?, "drift"]);
+        self.get_json(url, &Vec::from_iter(workspace.map(|id| ("workspace", id.to_owned())))).await
     }
 
     /// Requests a drift check, which starts once the workspace is idle.

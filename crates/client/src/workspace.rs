@@ -5,7 +5,7 @@ use std::ops::Deref;
 use jiff::Timestamp;
 use wire::{
     Attributes as _, EffectiveTagBindingAttributes, Included, ProjectAttributes, RunAttributes,
-    WorkspaceAttributes, WorkspaceSource,
+    WorkspaceAttributes, WorkspaceConditions, WorkspaceSource, WorkspaceStatus,
 };
 
 use crate::Run;
@@ -25,6 +25,10 @@ pub struct Workspace {
     pub project: String,
     /// The workspace's tags. Its tag bindings and its project's are among them if they were included.
     pub tags: Vec<String>,
+    /// Whether it is up to date, or why not; unknown unless it was included.
+    pub status: WorkspaceStatus,
+    /// The details behind its status.
+    pub conditions: WorkspaceConditions,
 }
 
 /// The holder of a workspace lock.
@@ -51,6 +55,11 @@ impl Workspace {
         self.signalbox.source.as_ref()
     }
 
+    /// The type of the configuration's own backend, if that stores the state.
+    pub fn backend(&self) -> Option<&str> {
+        self.signalbox.state_kept_by.as_deref().filter(|by| *by != "signalbox")
+    }
+
     /// When a user locked the workspace.
     pub const fn locked_at(&self) -> Option<Timestamp> {
         self.resource.attributes.signalbox.locked_at
@@ -71,6 +80,11 @@ impl Workspace {
         self.signalbox.terraform_version_unknown.as_deref()
     }
 
+    /// The ID of the current state version.
+    pub fn current_state_id(&self) -> Option<&str> {
+        linked(&self.relationships.current_state_version)
+    }
+
     /// The ID of the current run.
     pub fn current_run_id(&self) -> Option<&str> {
         linked(&self.relationships.current_run)
@@ -80,7 +94,7 @@ impl Workspace {
 impl FromDocument for Workspace {
     type Attributes = WorkspaceAttributes;
 
-    fn from_document_of(workspace: wire::Workspace, included: &Included) -> Result<Self> {
+    fn from_document_of(mut workspace: wire::Workspace, included: &Included) -> Result<Self> {
         let locked_by = match workspace.relationships.locked_by.to_one() {
             Some(run) if run.kind == RunAttributes::TYPE => Some(LockedBy::Run(run.id.clone())),
             Some(user) => user_name(Some(&user.id), included)?.map(LockedBy::User),
@@ -98,6 +112,8 @@ impl FromDocument for Workspace {
             let binding = included.get::<EffectiveTagBindingAttributes>(&binding.id)?;
             tags.extend(binding.map(|binding| format!("{}={}", binding.key, binding.value)));
         }
-        Ok(Self { resource: workspace, locked_by, current_run, project, tags })
+        let status = *workspace.attributes.signalbox.status.take().unwrap_or_default();
+        let conditions = *workspace.attributes.signalbox.conditions.take().unwrap_or_default();
+        Ok(Self { resource: workspace, locked_by, current_run, project, tags, status, conditions })
     }
 }

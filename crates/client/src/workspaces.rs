@@ -18,7 +18,7 @@ pub struct WorkspaceFilter {
     pub project_id: Option<String>,
     /// An API sort key, such as `attention` or `-plan`. The default order is by name.
     pub sort: Option<String>,
-    /// Whether to include each workspace's project and tag bindings.
+    /// Whether to include each workspace's project, tag bindings and status.
     pub with_labels: bool,
 }
 
@@ -41,10 +41,12 @@ impl WorkspaceFilter {
 
 /// Labels cost the daemon a count of each project's workspaces, so they are included only on request.
 fn include(with_labels: bool) -> (&'static str, String) {
-    let labels = if with_labels { ",project,effective_tag_bindings" } else { "" };
+    let labels = if with_labels { ",project,effective_tag_bindings,signalbox_status" } else { "" };
     (
         "include",
-        format!("current_run,current_run.plan,current_run.apply,current_run.created_by,locked_by{labels}"),
+        format!(
+            "current_run,current_run.plan,current_run.apply,current_run.created_by,current_run.configuration_version.ingress_attributes,locked_by{labels}"
+        ),
     )
 }
 
@@ -117,7 +119,14 @@ impl Client {
         self.get(url, &[include(false)]).await
     }
 
-    /// Fetches a workspace by ID, with its current run, its project and its tag bindings.
+    /// Like [`Self::workspace`], with its status.
+    pub async fn workspace_with_status(&self, name: &str) -> Result<Workspace, ClientError> {
+        let url = self.v2(["organizations", self.organization().await?, "workspaces", name]);
+        let (parameter, includes) = include(false);
+        self.get(url, &[(parameter, includes + ",signalbox_status")]).await
+    }
+
+    /// Fetches a workspace by ID, with its current run, its project, its tag bindings and its status.
     pub async fn labeled_workspace(&self, id: &str) -> Result<Workspace, ClientError> {
         self.get(self.v2(["workspaces", id]), &[include(true)]).await
     }

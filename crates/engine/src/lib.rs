@@ -67,7 +67,7 @@ pub use capacity::withheld::Withheld;
 pub use consent::freezes::ListedFreeze;
 pub use consent::overrides::Override;
 pub use consent::request::Selected;
-pub use consent::selection::ReviewStatus;
+pub use consent::selection::{ReviewStatus, confirmation_applies};
 pub use consent::waivers::PullRequestOverride;
 pub use context::Parts;
 pub use engine::Engine;

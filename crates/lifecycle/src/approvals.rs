@@ -71,6 +71,8 @@ pub enum Change {
     Confirm(Confirmation),
     /// Fails unless this principal's confirmation is still recorded.
     Require(String),
+    /// Fails unless exactly these principals have confirmed, in this order.
+    Follow(Vec<String>),
     /// Removes this principal's confirmation and overrides. Fails without a confirmation.
     Withdraw(String),
     /// Records that a user has overridden freezes and rules.
@@ -113,7 +115,10 @@ impl Approvals {
         for change in changes.iter().cloned() {
             match change {
                 Change::Require(by) | Change::Withdraw(by) if !all.is_confirmed_by(&by) => return None,
-                Change::Require(_) => {}
+                Change::Follow(earlier) if !all.confirmations.iter().map(|one| &one.by).eq(&earlier) => {
+                    return None;
+                }
+                Change::Require(_) | Change::Follow(_) => {}
                 Change::Withdraw(by) => {
                     all.forget(&by);
                 }

@@ -3,6 +3,9 @@
 use crate::catalog::ReasonKind;
 use crate::readiness::{Blocker, Readiness};
 
+/// The code of failed soft-mandatory policies.
+pub const POLICY_FAILED: &str = "policy-failed";
+
 /// What an override lifts. The variants are in the order in which they are lifted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Obstacle {
@@ -24,8 +27,7 @@ pub enum Obstacle {
 
 impl Obstacle {
     /// The codes of failures, which are not waits.
-    pub const FAILURES: [(&str, Self); 2] =
-        [("policy-failed", Self::Policies), ("plan-failed", Self::Failure)];
+    pub const FAILURES: [(&str, Self); 2] = [(POLICY_FAILED, Self::Policies), ("plan-failed", Self::Failure)];
 
     /// Whether overriding it also confirms the plan.
     pub const fn confirms(self) -> bool {

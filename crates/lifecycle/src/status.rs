@@ -35,8 +35,10 @@ pub enum Finding {
     MissesPushes,
     /// The forge does not accept its statuses.
     MissesStatuses,
-    /// Its last drift check, by this run if there was one, found something or failed.
-    Drift(Option<RunId>),
+    /// This run, its last drift check, found something.
+    Drift(RunId),
+    /// Its last drift check, by this run if there was one, failed or is overdue.
+    DriftUnknown(Option<RunId>),
 }
 
 /// What a workspace's status is derived from.
@@ -73,9 +75,9 @@ pub enum Summary {
     Destroyed,
     /// The config file has a conflict, or no longer has the workspace.
     Blocked,
-    /// The last drift check found something, or failed.
+    /// The last drift check found something.
     Drifted,
-    /// The last plan failed, there is none, or the repository cannot be reached.
+    /// The last plan failed, there is none, the repository cannot be reached, or the last drift check failed.
     #[default]
     #[serde(other)]
     Unknown,
@@ -142,7 +144,7 @@ impl Finding {
             Self::Behind(_) => 5,
             Self::PlanFailed(_) | Self::UnappliedPlan(_) => 6,
             Self::MissesPushes => 7,
-            Self::Drift(_) => 8,
+            Self::Drift(_) | Self::DriftUnknown(_) => 8,
             Self::MissesStatuses => 9,
         }
     }
@@ -156,7 +158,9 @@ impl Finding {
             Self::HookFailed(_) => Summary::HookFailed,
             Self::Destroyed(_) => Summary::Destroyed,
             Self::Behind(_) | Self::UnappliedPlan(_) => Summary::Behind,
-            Self::PlanFailed(_) | Self::MissesPushes | Self::MissesStatuses => Summary::Unknown,
+            Self::PlanFailed(_) | Self::MissesPushes | Self::MissesStatuses | Self::DriftUnknown(_) => {
+                Summary::Unknown
+            }
             Self::Drift(_) => Summary::Drifted,
         }
     }
@@ -176,6 +180,7 @@ impl Finding {
             Self::MissesPushes => "pushes are not arriving",
             Self::MissesStatuses => "statuses are not reaching the forge",
             Self::Drift(_) => "as of its last check",
+            Self::DriftUnknown(_) => "its drift could not be checked",
         }
         .to_owned()
     }
@@ -191,7 +196,11 @@ impl Finding {
             Self::Behind(_) => "behind",
             Self::MissesPushes => "no pushes",
             Self::MissesStatuses => "no statuses",
-            Self::PlanFailed(_) | Self::Destroyed(_) | Self::UnappliedPlan(_) | Self::Drift(_) => {
+            Self::PlanFailed(_)
+            | Self::Destroyed(_)
+            | Self::UnappliedPlan(_)
+            | Self::Drift(_)
+            | Self::DriftUnknown(_) => {
                 return None;
             }
         };
@@ -205,8 +214,9 @@ impl Finding {
             | Self::HookFailed(run)
             | Self::PlanFailed(run)
             | Self::Destroyed(run)
+            | Self::Drift(run)
             | Self::UnappliedPlan(run) => Some(*run),
-            Self::Flag(Flag { run, .. }) | Self::Drift(run) => *run,
+            Self::Flag(Flag { run, .. }) | Self::DriftUnknown(run) => *run,
             Self::Conflict | Self::Orphaned | Self::Behind(_) | Self::MissesPushes | Self::MissesStatuses => {
                 None
             }

@@ -86,6 +86,11 @@ impl UnappliedPlan<'_> {
         Ok(Confirmed { changes, overridden, effect })
     }
 
+    /// Whether this user's confirmation would start the apply, with these obstacles overridden.
+    pub fn would_apply(self, by: &str, lifted: &[Obstacle]) -> bool {
+        self.confirm(by, lifted).is_ok_and(|confirmed| !matches!(confirmed.effect, Effect::Recorded { .. }))
+    }
+
     /// The changes that lift these obstacles, and what they name.
     fn overrides(self, by: &str, lifted: &[Obstacle]) -> (Vec<Change>, Vec<String>) {
         let freezes = self.readiness.controls.freezes.iter().filter(|_| lifted.contains(&Obstacle::Freezes));

@@ -1,12 +1,14 @@
 //! The diff of a whole plan, in a form that can be cached, filtered and grouped.
 
 use std::cell::LazyCell;
+use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::io::Read;
 
 use serde::{Deserialize, Serialize};
 
 use crate::computed::Configured;
+use crate::ignore::is_ignored;
 use crate::layout::Edit;
 use crate::placeholder::Placeholders;
 use crate::read::{Plan, describe};
@@ -212,6 +214,12 @@ impl PlanDiff {
     /// Removes the steps that the filter does not match. Failed checks and warnings stay.
     pub fn retain(&mut self, filter: &Filter) {
         self.entries.retain(|entry| filter.matches(&entry.step, &entry.also));
+    }
+
+    /// Removes the steps that the `ignore` patterns of drift detection cover, and returns their addresses.
+    pub fn remove_ignored(&mut self, patterns: &[String]) -> Vec<String> {
+        let removed = self.entries.extract_if(.., |entry| is_ignored(patterns, &entry.step.address));
+        BTreeSet::from_iter(removed.map(|entry| entry.step.address)).into_iter().collect()
     }
 
     /// Reduces the plan to what may be published: at most `max` steps with their addresses and attribute names. A

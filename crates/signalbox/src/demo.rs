@@ -126,7 +126,7 @@ impl Demo {
     async fn plan_change(&self) -> anyhow::Result<String> {
         let piers = change::start::select("pier-*", &[], None, false, &self.context).await?;
         let settle = async |run: NewRun| {
-            let (id, _) = change::start::queue(&piers, &run, &self.context).await?;
+            let (id, _) = self.context.client.queue_change(&piers, &run).await?;
             let id = id.context("cannot queue the runs of the piers")?;
             change::follow::until_settled(&id, None, false, &self.context).await?;
             Ok::<_, anyhow::Error>(id)

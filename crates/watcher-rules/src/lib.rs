@@ -44,7 +44,6 @@ pub use dependencies::Dependencies;
 pub use last_read::LastRead;
 pub use offer::{Offer, Offers};
 pub use other_merges::relate_merges;
-pub use outcome::NOT_REFRESHED_TAG;
 pub use posted::{PostedComment, PostedStatus};
 pub use pull_requests::{Analysis, Observed, PlanRequest, PlanningWorkspace};
 pub use pushes::{Cursor, Impact, Push};

@@ -17,8 +17,6 @@ use crate::wait::Wait;
 
 const MATCHES_REVIEW: &str = "matches the reviewed plan";
 pub(crate) const NOT_REFRESHED: &str = "; not refreshed";
-/// Marks the message of a run without a refresh.
-pub const NOT_REFRESHED_TAG: &str = "[not refreshed] ";
 
 impl Followed {
     /// A run that has just been queued.
@@ -26,6 +24,7 @@ impl Followed {
         Self {
             run,
             outcome: Outcome::new(Pending, "Queued"),
+            without_match: None,
             ended: false,
             has_changes: false,
             is_applied: false,
@@ -47,8 +46,13 @@ impl Followed {
         self.ended = run.is_none_or(|run| run.state.is_final());
         self.outcome = run.map_or_else(
             || Outcome::new(Canceled, "The run has been deleted"),
-            |run| with_wait(run, readiness),
+            |run| with_wait(run, readiness, &run.plan.as_ref().map_or_else(String::new, changes)),
         );
+        self.without_match = run.and_then(|run| {
+            let plan = run.plan.as_ref()?;
+            plan.reviewed.as_ref().filter(|reviewed| reviewed.matches() && reviewed.others.is_empty())?;
+            Some(with_wait(run, readiness, &plan.in_one_line()).description)
+        });
         self.wait = run.zip(readiness).and_then(|(run, readiness)| Wait::of(run, readiness)).map(Box::new);
         self.has_changes =
             run.and_then(|run| run.plan.as_ref()).is_some_and(|plan| self.ended && plan.has_changes);
@@ -135,11 +139,9 @@ impl Forecast {
 impl Entry {
     /// The result of a run after the merge. The review of a later commit's run is not this pull request's.
     pub fn outcome_after_merge(&self) -> Outcome {
-        let mut outcome = self.outcome();
-        if self.commit.is_some() {
-            let own = Vec::from_iter(outcome.description.split("; ").filter(|part| *part != MATCHES_REVIEW));
-            outcome.description = own.join("; ") + &self.later_commit();
-        }
+        let mut outcome =
+            self.outcome_described(|plan| plan.without_match.clone().filter(|_| self.commit.is_some()));
+        outcome.description += &self.later_commit();
         outcome
     }
 
@@ -157,10 +159,15 @@ impl Entry {
 
     /// The workspace's status. A plan that needs an upstream apply passes, because that apply needs the merge.
     pub fn outcome(&self) -> Outcome {
+        self.outcome_described(|_| None)
+    }
+
+    /// `instead` can replace the run's own description.
+    fn outcome_described(&self, instead: impl Fn(&Followed) -> Option<String>) -> Outcome {
         let Progress::Started(plan) = &self.progress else { return self.progress.outcome() };
         let label = if self.is_unrefreshed() { NOT_REFRESHED } else { "" };
         let mut own = plan.outcome.clone();
-        own.description += label;
+        own.description = instead(plan).unwrap_or(own.description) + label;
         let mut outcome = match (self.provisional, plan.failure) {
             (Some(Provisional::UpstreamPending), Some(Excusable::Evaluation)) => {
                 Outcome::new(Pending, "Waiting for the plans of upstream workspaces")
@@ -225,10 +232,9 @@ impl Progress {
 
 /// Words an unfinished run's next step. Statuses can be public, so only the catalog's summaries appear. Waits that end
 /// without any action are left out, which saves forge requests.
-fn with_wait(run: &Run, readiness: Option<&Readiness>) -> Outcome {
-    let mut outcome = of_run(run);
+fn with_wait(run: &Run, readiness: Option<&Readiness>, changes: &str) -> Outcome {
+    let mut outcome = of_run(run, changes);
     let Some(readiness) = readiness else { return outcome };
-    let changes = run.plan.as_ref().map_or_else(String::new, changes);
     let situation = Situation::of(run.state, readiness);
     match situation {
         Situation::Blocked(Blocker::Freeze(_)) => {
@@ -260,8 +266,7 @@ fn with_wait(run: &Run, readiness: Option<&Readiness>) -> Outcome {
 }
 
 /// Maps a run to a commit status. A plan-only run keeps one description until it ends, which saves forge requests.
-fn of_run(run: &Run) -> Outcome {
-    let changes = run.plan.as_ref().map_or_else(String::new, changes);
+fn of_run(run: &Run, changes: &str) -> Outcome {
     match run.state {
         State::Pending if !run.facts.plan_only => Outcome::new(Pending, "Queued"),
         State::Applying(_) => Outcome::new(Pending, "Applying"),

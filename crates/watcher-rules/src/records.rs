@@ -19,6 +19,9 @@ pub struct Followed {
     pub run: RunId,
     /// The status.
     pub outcome: Outcome,
+    /// Its description without the remark that the plan matches the reviewed one, if it has that remark.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub without_match: Option<String>,
     /// Whether the run has finished.
     pub ended: bool,
     /// Whether the plan has changes.

@@ -21,11 +21,16 @@ impl Watcher {
     /// The status of one workspace or of all, as far as they watch a repository and it is known. The caller checks permissions.
     pub async fn branch_statuses(
         &self,
-        only: Option<WorkspaceId>,
+        only: Option<&[WorkspaceId]>,
     ) -> Result<Vec<BranchStatus>, store::Error> {
         let registry = self.context.repositories().registry().await?;
-        let watched = registry.workspaces.keys().copied().filter(|id| only.is_none_or(|only| only == *id));
-        let found = self.context.store().baselines_with::<Cursor>(&Vec::from_iter(watched)).await?;
+        let watched = match only {
+            Some(only) => {
+                Vec::from_iter(only.iter().copied().filter(|id| registry.workspaces.contains_key(id)))
+            }
+            None => Vec::from_iter(registry.workspaces.keys().copied()),
+        };
+        let found = self.context.store().baselines_with::<Cursor>(&watched).await?;
         let statuses = found.into_iter().filter_map(|(workspace, _, baseline, cursor)| {
             let applied = baseline.applied_code();
             let status = cursor?.status(applied.as_ref())?;

@@ -120,8 +120,7 @@ impl PullRequests<'_> {
             self.repository.pinned(watch, tip, Cause::PullRequest(record.link.clone()), Some(&merge.base));
         commit.merge = Some(merge);
         let refresh = config.refresh || record.needs_refresh(id);
-        let label = if refresh { "" } else { watcher_rules::NOT_REFRESHED_TAG };
-        let message = format!("Pull request #{}: {label}{}", record.link.number, record.link.title);
+        let message = format!("Pull request #{}: {}", record.link.number, record.link.title);
         let change = Some(store::change_id(&["pull request", &record.link.url, &record.head]));
         let plan = PlanOptions { refresh, ..PlanOptions::default() };
         let options = RunOptions { message, plan, commit: Some(commit), change, ..RunOptions::default() };

@@ -1,6 +1,6 @@
 //! User and webhook requests for watched repositories and drift detection.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -186,6 +186,27 @@ impl Watcher {
         let runs = Vec::from_iter(running.iter().map(|check| check.run));
         self.context.cancel(&runs, "a newer drift check was requested").await?;
         Ok(())
+    }
+
+    /// The `ignore` patterns of each workspace that has drift detection, or of only one.
+    pub async fn ignored_drift(
+        &self,
+        only: Option<WorkspaceId>,
+    ) -> Result<HashMap<WorkspaceId, Vec<String>>, store::Error> {
+        let registry = self.context.repositories().registry().await?;
+        let ids = registry.timetables.keys().copied().filter(|id| only.is_none_or(|only| only == *id));
+        Ok(ids.filter_map(|id| Some((id, registry.drift_of(id)?.ignore.clone()))).collect())
+    }
+
+    /// The workspaces whose next drift check is waiting or running.
+    pub async fn pending_drift_checks(&self) -> Result<HashSet<WorkspaceId>, store::Error> {
+        let store = self.context.store();
+        // A check goes from requested to running, and back if it is repeated. So one of three reads finds it.
+        let before = store.tracked_of::<CheckRequested>(None).await?;
+        let running = store.tracked_of::<CheckRunning>(None).await?.into_iter().map(|(owner, _)| owner);
+        let after = store.tracked_of::<CheckRequested>(None).await?;
+        let requested = before.into_iter().chain(after).map(|(owner, _)| owner);
+        Ok(requested.chain(running).filter_map(|owner| owner.parse().ok()).collect())
     }
 
     /// Returns the current drift results of `workspaces`, or of all workspaces if `None`.

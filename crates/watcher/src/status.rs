@@ -150,9 +150,11 @@ impl Watcher {
         }
         let only = (all.len() == 1).then(|| Vec::from_iter(all.keys().copied()));
         for (id, check) in self.assessments(only.as_deref()).await? {
-            let is_clean =
-                check.result.as_ref().is_ok_and(|found| found.drifted == 0 && found.checks_failed == 0);
-            add(all, id, (!is_clean).then(|| Finding::Drift(check.checked_by())));
+            let finding = match &check.result {
+                Ok(found) => (!found.is_clean()).then_some(Finding::Drift(check.run)),
+                Err(_) => Some(Finding::DriftUnknown(check.checked_by())),
+            };
+            add(all, id, finding);
         }
         Ok(())
     }

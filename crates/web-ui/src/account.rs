@@ -20,7 +20,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::claims::{Claims, omits_groups, verified_address};
 use crate::problem::{Problem, Result};
-use crate::session::{self, Next, SESSION_TTL, safe_redirect};
+use crate::redirects::safe_redirect;
+use crate::session::{self, Next, SESSION_TTL};
 use crate::{Account, NoUser, Provider, Site};
 
 /// The cookie that binds a sign-in to the browser that started it, which prevents login CSRF.

@@ -6,9 +6,15 @@ use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse as _, Response};
 use sha2::{Digest as _, Sha256};
 
-const ASSETS: [(&str, &str, &str); 3] = [
+const SCRIPT: &str = "text/javascript; charset=utf-8";
+const ASSETS: [(&str, &str, &str); 8] = [
     ("style.css", "text/css; charset=utf-8", include_str!("../assets/style.css")),
-    ("script.js", "text/javascript; charset=utf-8", include_str!("../assets/script.js")),
+    ("script.js", SCRIPT, include_str!("../assets/script.js")),
+    ("forms.js", SCRIPT, include_str!("../assets/forms.js")),
+    ("log.js", SCRIPT, include_str!("../assets/log.js")),
+    ("patch.js", SCRIPT, include_str!("../assets/patch.js")),
+    ("streams.js", SCRIPT, include_str!("../assets/streams.js")),
+    ("times.js", SCRIPT, include_str!("../assets/times.js")),
     ("icon.svg", "image/svg+xml", include_str!("../assets/icon.svg")),
 ];
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use client::Tone;
 use wire::ChangeRun;
 
 /// The runs of a change that have equally long chains of dependencies.
@@ -21,13 +20,9 @@ pub(crate) fn of(runs: &[ChangeRun]) -> Vec<RolloutStep<'_>> {
     for (level, runs) in levels {
         let mut statuses: Vec<(&str, _, usize)> = Vec::new();
         for run in &runs {
-            match statuses.iter_mut().find(|(status, ..)| *status == run.status_label()) {
+            match statuses.iter_mut().find(|(status, ..)| *status == run.standing.label) {
                 Some((.., count)) => *count += 1,
-                None => statuses.push((
-                    run.status_label(),
-                    crate::parts::tone(Tone::of_label(&run.state, run.status_label())),
-                    1,
-                )),
+                None => statuses.push((&run.standing.label, crate::parts::tone(run.standing.tone), 1)),
             }
         }
         let names = Vec::from_iter(runs.iter().map(|run| run.workspace.as_str()));

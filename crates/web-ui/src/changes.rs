@@ -1,28 +1,31 @@
 //! The change list and the change review page.
 //!
-//! Only the progress section updates live. The form identifies the plans that were rendered, so it never confirms a
-//! newer one.
+//! The whole page is drawn from one read of the change, so its sentence, buttons and boxes agree.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use askama::Template;
-use axum::extract::{Form, Path, Query};
-use axum::response::Html;
-use client::Tone;
-use review::edits::{Edits, Section, SharedWarning};
-use wire::{ChangeReview, ChangeRun, ChangeSummary, NextStep, Offer, Remedies};
+use axum::extract::{Path, Query};
+use axum::http::HeaderMap;
+use axum::response::{Html, IntoResponse as _, Redirect, Response};
+use jiff::Timestamp;
+use review::edits::{Edits, Outlier, Section, SharedWarning};
+use wire::{ChangeReview, ChangeRun, ChangeSummary, NextStep};
 
-use crate::change_actions::{self, Notice};
+use crate::change_actions;
+use crate::change_forms::{ChangeForms, is_confirmable};
 use crate::change_stages::{self, RolloutStep};
 use crate::frame::{Layout, page};
 use crate::graph::{Graph, Step};
 use crate::parts::{PageLinks, PageQuery};
 use crate::plan::{Blocks, PlanQuery, Plans};
 use crate::problem::Result;
+use crate::redirects::safe_redirect;
 use crate::session::CurrentUser;
 
 const PAGE_SIZE: u32 = 25;
 const MAX_UNFOLDED_RUNS: usize = 10;
+pub(crate) const MAX_OUTLIERS: usize = 10;
 /// The most destroyed resources of one plan that the confirmation names.
 const MAX_LISTED_DESTROYS: usize = 10;
 
@@ -58,11 +61,12 @@ struct ChangePage<'a> {
     warnings: &'a [SharedWarning],
     sections: Vec<SectionView<'a>>,
     drift: Blocks,
-    /// False when the script polls for progress.
-    with_plans: bool,
-    /// The results of the submitted decision.
-    notices: Vec<Notice>,
-    remedies: Remedies,
+    forms: ChangeForms<'a>,
+    /// See [`change_actions::chosen_at`].
+    chosen_at: Option<Timestamp>,
+    outliers: Vec<Outlier<'a>>,
+    /// For each run's ID, what its plan destroys or forgets.
+    losses: HashMap<&'a str, Vec<String>>,
 }
 
 struct SectionView<'a> {
@@ -83,13 +87,19 @@ impl SectionView<'_> {
 }
 
 impl<'a> ChangePage<'a> {
-    fn new(visitor: &CurrentUser, organization: &'a str, change: &'a ChangeReview) -> Self {
+    fn new(
+        visitor: &CurrentUser,
+        organization: &'a str,
+        change: &'a ChangeReview,
+        query: PlanQuery,
+        chosen_at: Option<Timestamp>,
+    ) -> Self {
         let step = |run: &'a ChangeRun| Step {
             workspace: &run.workspace,
             depends_on: &run.depends_on,
             level: run.level,
-            label: run.status_label(),
-            tone: crate::parts::tone(Tone::of_label(&run.state, run.status_label())),
+            label: &run.standing.label,
+            tone: crate::parts::tone(run.standing.tone),
             link: link(organization, run),
         };
         let graph = Graph::of(&Vec::from_iter(change.runs.iter().map(step)));
@@ -120,11 +130,13 @@ impl<'a> ChangePage<'a> {
             graph,
             steps: change_stages::of(&change.runs),
             next: change.next_step(),
-            query: PlanQuery::default(),
+            // A filter hides parts of the plans, so nothing can be decided with one.
+            forms: if query.is_filtered() { ChangeForms::default() } else { ChangeForms::of(change) },
+            outliers: edits.map(Edits::outliers).unwrap_or_default(),
+            losses: losses(change),
+            query,
+            chosen_at,
             names,
-            with_plans: true,
-            notices: Vec::new(),
-            remedies: Remedies::default(),
         }
     }
 
@@ -146,36 +158,6 @@ impl<'a> ChangePage<'a> {
         groups.into_iter().collect()
     }
 
-    /// The words on the button that confirms the selected plans.
-    fn verb(&self) -> &'static str {
-        match self.next.as_ref().and_then(|next| next.offer) {
-            // The user may apply, but is no approver.
-            None => "Confirm",
-            Some(Offer::ApplyLater) => Offer::Apply.label(),
-            Some(offer) => offer.label(),
-        }
-    }
-
-    /// The confirmable plans that destroy or forget resources, each with the addresses that the form names, and the number of others.
-    fn destructions(&self) -> Vec<(&ChangeRun, Vec<String>, usize)> {
-        let mut addresses = BTreeMap::<_, Vec<_>>::new();
-        for block in self.change.edits.iter().flat_map(Edits::blocks).filter(|block| block.is_destructive()) {
-            for target in &block.targets {
-                addresses.entry(target.plan).or_default().push((&target.address, &block.action));
-            }
-        }
-        let plans = self.change.runs.iter().enumerate().filter(|(_, run)| run.can_confirm && run.destructive);
-        let named = |(index, run)| {
-            let all = addresses.get(&index).map_or(&[][..], Vec::as_slice);
-            let named = all
-                .iter()
-                .take(MAX_LISTED_DESTROYS)
-                .map(|(address, action)| review::printable(&format!("{address} is {}", action.words())));
-            (run, named.collect(), all.len().saturating_sub(MAX_LISTED_DESTROYS))
-        };
-        plans.map(named).collect()
-    }
-
     /// Whether the last section has the edit that most plans share, and others precede it.
     fn has_common_edit(&self) -> bool {
         matches!(&self.sections[..], [.., other, last] if last.section.plans.len() > other.section.plans.len() && !last.section.destructive)
@@ -192,44 +174,45 @@ impl<'a> ChangePage<'a> {
             .collect()
     }
 
-    /// A filter hides parts of the plans, so nothing can be decided with one.
+    /// Whether a plan starts selected.
+    fn is_preset(&self, run: &ChangeRun) -> bool {
+        !run.needs_explicit_selection() && self.chosen_at.is_none_or(|at| run.since > at)
+    }
+
+    fn has_box(&self, run: &ChangeRun) -> bool {
+        self.can_decide() && is_confirmable(run)
+    }
+
+    /// The first resources that a plan destroys or forgets, and the number of the others.
+    fn losses_of(&self, run: &ChangeRun) -> (&[String], usize) {
+        let all = self.losses.get(run.id.as_str()).map_or(&[][..], Vec::as_slice);
+        (&all[..all.len().min(MAX_LISTED_DESTROYS)], all.len().saturating_sub(MAX_LISTED_DESTROYS))
+    }
+
+    fn address(&self) -> String {
+        format!("/app/{}/changes/{}", self.organization, self.change.summary.id)
+    }
+
     fn can_decide(&self) -> bool {
         !self.query.is_filtered()
-    }
-
-    fn can_confirm(&self) -> bool {
-        self.can_decide() && self.change.runs.iter().any(|run| run.can_confirm)
-    }
-
-    fn can_discard(&self) -> bool {
-        self.can_decide() && self.change.runs.iter().any(|run| run.can_discard)
     }
 
     fn failures(&self) -> usize {
         self.change.runs.iter().filter(|run| run.has_failed()).count()
     }
-
-    /// Whether a run is in progress, which a discard would not stop.
-    fn is_working(&self) -> bool {
-        self.change
-            .runs
-            .iter()
-            .any(|run| run.state.known().is_some_and(|state| !state.is_final() && !state.waits_for_person()))
-    }
-
-    /// The IDs and tokens of the planned runs, separated by spaces. The script offers a reload when a new one appears.
-    fn plan_marks(&self) -> String {
-        let planned = self.change.runs.iter().filter(|run| run.counts.is_some() || run.error.is_some());
-        planned
-            .flat_map(|run| [run.id.as_str(), &run.token])
-            .filter(|mark| !mark.is_empty())
-            .collect::<Vec<_>>()
-            .join(" ")
-    }
 }
 
-const fn has_offer(step: &NextStep) -> bool {
-    step.offer.is_some()
+fn losses(change: &ChangeReview) -> HashMap<&str, Vec<String>> {
+    let mut losses = HashMap::<_, Vec<_>>::new();
+    for block in change.edits.iter().flat_map(Edits::blocks).filter(|block| block.is_destructive()) {
+        for (target, run) in
+            block.targets.iter().filter_map(|target| Some((target, change.runs.get(target.plan)?)))
+        {
+            let loss = review::printable(&format!("{} is {}", target.address, block.action.words()));
+            losses.entry(run.id.as_str()).or_default().push(loss);
+        }
+    }
+    losses
 }
 
 fn link(organization: &str, run: &ChangeRun) -> String {
@@ -240,37 +223,13 @@ pub(crate) async fn show(
     visitor: CurrentUser,
     Path((organization, id)): Path<(String, String)>,
     Query(query): Query<PlanQuery>,
-) -> Result<Html<String>> {
-    render(&visitor, &organization, &id, query, Vec::new()).await
-}
-
-pub(crate) async fn progress(
-    visitor: CurrentUser,
-    Path((organization, id)): Path<(String, String)>,
-) -> Result<Html<String>> {
-    let change = visitor.client.in_organization(&organization).change(&id, false).await?;
-    page(&ChangePage { with_plans: false, ..ChangePage::new(&visitor, &organization, &change) })
-}
-
-pub(crate) async fn decide(
-    visitor: CurrentUser,
-    Path((organization, id)): Path<(String, String)>,
-    Form(fields): Form<Vec<(String, String)>>,
-) -> Result<Html<String>> {
-    let notices =
-        change_actions::perform(&visitor.client.in_organization(&organization), &id, &fields).await?;
-    render(&visitor, &organization, &id, PlanQuery::default(), notices).await
-}
-
-async fn render(
-    visitor: &CurrentUser,
-    organization: &str,
-    id: &str,
-    query: PlanQuery,
-    notices: Vec<Notice>,
-) -> Result<Html<String>> {
-    let (client, filter) = (visitor.client.in_organization(organization), query.filter()?);
-    let (change, remedies) =
-        futures::try_join!(client.change_with_edits(id, &filter, false), client.remedies(id))?;
-    page(&ChangePage { query, notices, remedies, ..ChangePage::new(visitor, organization, &change) })
+    headers: HeaderMap,
+) -> Result<Response> {
+    if id == "drifted" {
+        return Ok(Redirect::to(safe_redirect(&format!("/app/{organization}/drift"))).into_response());
+    }
+    let client = visitor.client.in_organization(&organization);
+    let change = client.change_with_edits(&id, &query.filter()?, false).await?;
+    Ok(page(&ChangePage::new(&visitor, &organization, &change, query, change_actions::chosen_at(&headers)))?
+        .into_response())
 }

@@ -1,29 +1,29 @@
-//! Handlers for run actions, retries and comments.
+//! Carries out the forms of a run's page.
 
 use axum::extract::{Form, Path};
-use axum::response::{IntoResponse as _, Redirect, Response};
-use client::{ClientError, RunAction, RunEvent};
+use axum::http::StatusCode;
+use axum::response::Redirect;
+use client::{Client, ClientError, Progress, Run, RunAction, Stage};
 use serde::Deserialize;
-use wire::RunEventAttributes;
+use wire::{RunEventAttributes, ShownPlan};
 
+use crate::fields::Submitted;
 use crate::problem::{Problem, Result};
-use crate::run;
 use crate::run_path::RunPath;
 use crate::session::CurrentUser;
 
-#[derive(Deserialize)]
-pub(crate) struct CommentForm {
-    #[serde(default)]
-    comment: String,
-    /// The keys of the warnings that the page showed, separated by spaces.
-    #[serde(default)]
-    warnings: String,
-}
-
-impl CommentForm {
-    fn comment(&self) -> Option<&str> {
-        Some(self.comment.trim()).filter(|comment| !comment.is_empty())
-    }
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum Action {
+    Apply,
+    Override,
+    Withdraw,
+    Discard,
+    Cancel,
+    ForceCancel,
+    Replan,
+    Retry,
+    Comments,
 }
 
 #[derive(Deserialize)]
@@ -31,114 +31,77 @@ pub(crate) struct ActionPath {
     organization: String,
     workspace: String,
     run: String,
-    action: String,
+    action: Action,
 }
 
-/// Performs a run action.
+/// What a cancel does: whether it interrupts an apply.
+pub(crate) fn is_applying(run: &Run) -> bool {
+    run.progress(Stage::Apply) == Progress::Begun
+}
+
+/// Redirects to the run, or to the one that takes its place.
 pub(crate) async fn act(
     visitor: CurrentUser,
-    Path(of): Path<ActionPath>,
-    Form(said): Form<CommentForm>,
-) -> Result<Response> {
-    let ActionPath { organization, workspace, run, action } = of;
-    let place = RunPath { organization, workspace, run };
-    let (client, id, comment) = (&visitor.client, place.run.as_str(), said.comment());
-    if action == "apply"
-        && let Some(refusal) = refuse_unseen(&visitor, &place, &said.warnings).await?
-    {
-        return Ok(refusal);
-    }
-    if action == "replan" {
-        return match client.replan_run(id, comment).await {
-            Ok(new) => Ok(Redirect::to(&RunPath { run: new.resource.id, ..place }.address()).into_response()),
-            Err(error) => outcome(&visitor, place, Err(error)).await,
-        };
-    }
-    let done = match action.as_str() {
-        "apply" => client.confirm_run(id, comment).await,
-        "withdraw" => client.withdraw_confirmation(id, comment).await,
-        "discard" => client.act_on_run(id, RunAction::Discard, comment).await,
-        "cancel" => client.act_on_run(id, RunAction::Cancel, comment).await,
-        "force-cancel" => client.act_on_run(id, RunAction::ForceCancel, comment).await,
-        _ => return Err(Problem::not_found("Unknown run action.")),
-    };
-    outcome(&visitor, place, done).await
-}
-
-/// Submits the override form.
-pub(crate) async fn override_codes(
-    visitor: CurrentUser,
-    Path(place): Path<RunPath>,
-    Form(fields): Form<Vec<(String, String)>>,
-) -> Result<Response> {
-    let all = |wanted: &str| {
-        Vec::from_iter(fields.iter().filter(|(name, _)| name == wanted).map(|(_, value)| value.clone()))
-    };
-    let (client, codes, reason) = (&visitor.client, all("code"), all("reason").concat());
-    let confirms =
-        client.overrides(&place.run).await?.iter().any(|one| one.confirms && codes.contains(&one.code));
-    if confirms && let Some(refusal) = refuse_unseen(&visitor, &place, &all("warnings").concat()).await? {
-        return Ok(refusal);
-    }
-    let done = client.override_run(&place.run, &codes, reason.trim()).await;
-    outcome(&visitor, place, done).await
-}
-
-/// Returns the run's page with a notice, if its plan has a warning that is not among the keys `seen`.
-async fn refuse_unseen(visitor: &CurrentUser, place: &RunPath, seen: &str) -> Result<Option<Response>> {
-    let seen = Vec::from_iter(seen.split(' ').map(str::to_owned));
-    if !visitor.client.run(&place.run).await?.has_warnings_beyond(&seen) {
-        return Ok(None);
-    }
-    let notice = "Nothing was confirmed, because the plan has a new warning. Check it, and confirm again.";
-    run::with_notice(visitor, place.clone(), notice.to_owned()).await.map(Some)
-}
-
-/// Redirects to the run after an action. On a conflict, shows the last user action instead.
-async fn outcome(visitor: &CurrentUser, place: RunPath, done: Result<(), ClientError>) -> Result<Response> {
-    match done {
-        Ok(()) => Ok(Redirect::to(&place.address()).into_response()),
-        Err(ClientError::Conflict(why)) => {
-            let events = visitor.client.run_events(&place.run).await?;
-            let is_deed =
-                |event: &&RunEvent| event.actor.is_some() && event.action != RunEventAttributes::COMMENTED;
-            let last = events.iter().rev().find(is_deed);
-            let last = last.map(|event| format!(" {}.", event.description)).unwrap_or_default();
-            run::with_notice(visitor, place, format!("The action failed: {why}.{last}")).await
-        }
-        Err(ClientError::Invalid(why)) => {
-            run::with_notice(visitor, place, format!("The action failed: {why}.")).await
-        }
-        Err(error) => Err(error.into()),
-    }
-}
-
-/// Retries the run as the signed-in user, and redirects to the new run.
-pub(crate) async fn retry(visitor: CurrentUser, Path(place): Path<RunPath>) -> Result<Response> {
-    let run = visitor.client.run(&place.run).await?;
-    if run.workspace_name.as_ref() != Some(&place.workspace) {
-        return Err(Problem::not_found(format!(
-            "The workspace {} has no run {}.",
-            place.workspace, place.run
-        )));
-    }
-    match visitor.client.retry_run(&run, &[], Vec::new()).await {
-        Ok(new) => Ok(Redirect::to(&RunPath { run: new.resource.id, ..place }.address()).into_response()),
-        Err(ClientError::Conflict(why) | ClientError::Invalid(why)) => {
-            run::with_notice(&visitor, place, format!("The retry failed: {why}.")).await
-        }
-        Err(error) => Err(error.into()),
-    }
-}
-
-/// Adds a comment to a run.
-pub(crate) async fn comment(
-    visitor: CurrentUser,
-    Path(place): Path<RunPath>,
-    Form(said): Form<CommentForm>,
+    Path(ActionPath { organization, workspace, run, action }): Path<ActionPath>,
+    Form(form): Form<Submitted>,
 ) -> Result<Redirect> {
-    if let Some(comment) = said.comment() {
-        visitor.client.comment_on_run(&place.run, comment).await?;
+    let client = &visitor.client;
+    let (shown, details) = client.run_view(&run).await?;
+    if !shown.is_in(&organization, &workspace) {
+        return Err(Problem::not_found(format!("The workspace {workspace} has no run {run}.")));
     }
-    Ok(Redirect::to(&place.address()))
+    match action {
+        Action::Cancel if !form.has_shown(&is_applying(&shown)) => {
+            return Err(Problem::changed("The apply has started"));
+        }
+        Action::Retry if !form.has_shown(&details.successor) => {
+            return Err(Problem::changed("A later run has taken this one's place"));
+        }
+        _ => {}
+    }
+    match perform(client, &shown, action, &form).await {
+        Ok(successor) => {
+            Ok(Redirect::to(&RunPath { organization, workspace, run: successor.unwrap_or(run) }.address()))
+        }
+        Err(ClientError::Conflict(why)) => {
+            let mut deeds =
+                details.timeline.iter().filter(|moment| moment.action != RunEventAttributes::COMMENTED);
+            let last = deeds.rfind(|moment| moment.by.is_some());
+            let last =
+                last.map(|moment| format!(" Last action: {}.", moment.description)).unwrap_or_default();
+            Err(Problem::new(StatusCode::CONFLICT, format!("{why}.{last}")))
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Returns the ID of the run that the action has queued, if any.
+async fn perform(
+    client: &Client,
+    run: &Run,
+    action: Action,
+    form: &Submitted,
+) -> Result<Option<String>, ClientError> {
+    let id = &run.id;
+    let comment = form.comment();
+    let comment = comment.as_deref();
+    match action {
+        Action::Replan => return Ok(Some(client.replan_run(id, comment).await?.resource.id)),
+        Action::Retry => return Ok(Some(client.retry_run(run, &[], Vec::new()).await?.resource.id)),
+        Action::Apply => {
+            let shown = ShownPlan { token: form.text("token"), applies: form.text("applies") == "true" };
+            client.confirm_run(id, comment, Some(shown)).await?;
+        }
+        Action::Override => {
+            let codes = Vec::from_iter(form.all("code.").into_iter().map(str::to_owned));
+            let shown = form.all("shown").into_iter().map(str::to_owned).collect();
+            client.override_run(id, &codes, form.text("reason").trim(), Some(shown)).await?;
+        }
+        Action::Withdraw => client.withdraw_confirmation(id, comment).await?,
+        Action::Discard => client.act_on_run(id, RunAction::Discard, comment).await?,
+        Action::Cancel => client.act_on_run(id, RunAction::Cancel, comment).await?,
+        Action::ForceCancel => client.act_on_run(id, RunAction::ForceCancel, comment).await?,
+        Action::Comments => client.comment_on_run(id, comment.unwrap_or_default()).await?,
+    }
+    Ok(None)
 }

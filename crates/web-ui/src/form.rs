@@ -1,60 +1,18 @@
 //! Forms that create or edit one object, each on its own page.
 //!
 //! An edit form also submits the original value of each field. Only the fields that the user changed are sent to the API, so
-//! a form that was open for a while does not undo someone else's change.
-
-use std::collections::HashMap;
+//! a form that was open for a while does not undo someone else's change. If both changed one field, the form is refused.
 
 use askama::Template;
 use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
 use client::ClientError;
-use serde::Deserialize;
-use wire::Patch;
 
 use crate::bidi::neutralized;
+use crate::fields::Submitted;
+use crate::form_key;
 use crate::frame::Layout;
 use crate::problem::{Problem, Result};
-
-/// The fields of a submitted form.
-#[derive(Deserialize)]
-#[serde(transparent)]
-pub(crate) struct Submitted(HashMap<String, String>);
-
-impl Submitted {
-    /// Browsers submit every line break as CRLF.
-    fn get(&self, name: &str) -> Option<String> {
-        self.0.get(name).map(|text| text.replace("\r\n", "\n"))
-    }
-
-    fn original(&self, name: &str) -> Option<String> {
-        self.get(&format!("was.{name}"))
-    }
-
-    pub(crate) fn text(&self, name: &str) -> String {
-        self.get(name).unwrap_or_default()
-    }
-
-    pub(crate) fn is_checked(&self, name: &str) -> bool {
-        !self.text(name).is_empty()
-    }
-
-    pub(crate) fn changed(&self, name: &str) -> Patch<String> {
-        self.get(name)
-            .filter(|text| Some(text) != self.original(name).as_ref())
-            .map_or(Patch::Keep, Patch::Set)
-    }
-
-    pub(crate) fn toggled(&self, name: &str) -> Patch<bool> {
-        let (is, was) = (self.is_checked(name), self.original(name).is_some_and(|was| !was.is_empty()));
-        if is == was { Patch::Keep } else { Patch::Set(is) }
-    }
-
-    /// An empty secret field keeps the stored secret.
-    pub(crate) fn secret(&self, name: &str) -> Patch<String> {
-        self.get(name).filter(|text| !text.is_empty()).map_or(Patch::Keep, Patch::Set)
-    }
-}
 
 /// The lines of a text area that are not blank.
 pub(crate) fn lines(text: &str) -> Vec<String> {
@@ -78,6 +36,7 @@ pub(crate) struct Field {
     help: &'static str,
     is_required: bool,
     is_secret: bool,
+    is_private: bool,
 }
 
 impl Field {
@@ -92,6 +51,7 @@ impl Field {
             help: "",
             is_required: false,
             is_secret: false,
+            is_private: false,
         }
     }
 
@@ -128,6 +88,24 @@ impl Field {
         Self { is_required, ..self }
     }
 
+    fn is_edited(&self, submitted: &Submitted) -> bool {
+        submitted.original(self.name).is_some_and(|was| was != submitted.text(self.name))
+    }
+
+    /// Whether the user and someone else have changed the field, to different values.
+    fn has_conflict(&self, submitted: &Submitted) -> bool {
+        let current = self.original.replace("\r\n", "\n");
+        !self.is_secret
+            && self.is_edited(submitted)
+            && submitted.original(self.name).is_some_and(|was| was != current)
+            && submitted.text(self.name) != current
+    }
+
+    /// Keeps the script from storing what is typed, although the page may show the value.
+    pub(crate) fn private(self) -> Self {
+        Self { is_private: true, ..self }
+    }
+
     /// The page never contains the value of a secret field.
     pub(crate) fn secret(self, is_secret: bool) -> Self {
         if is_secret {
@@ -156,7 +134,6 @@ pub(crate) struct FormPage {
     button: &'static str,
     is_dangerous: bool,
     deletion: Option<Deletion>,
-    error: Option<String>,
     dropped_secret: bool,
 }
 
@@ -176,7 +153,6 @@ impl FormPage {
             button: "Save",
             is_dangerous: false,
             deletion: None,
-            error: None,
             dropped_secret: false,
         }
     }
@@ -193,30 +169,46 @@ impl FormPage {
         Self { deletion, ..self }
     }
 
-    /// Unlike on other pages, values are not [`neutralized`], because they are submitted again.
-    pub(crate) fn show(&self) -> Result<Response> {
-        Ok(Html(self.render()?).into_response())
+    /// After a refusal, the fields that the user changed keep their values, except for secrets. Unlike on other pages, values are
+    /// not [`neutralized`], because they are submitted again.
+    pub(crate) fn show(mut self) -> Result<Response> {
+        for notice in &mut self.frame.outcome.notices {
+            notice.text = neutralized(std::mem::take(&mut notice.text));
+        }
+        if let Some((_, refused)) = &self.frame.outcome.refused {
+            for field in self.fields.iter_mut().filter(|field| field.is_edited(refused)) {
+                if field.is_secret {
+                    self.dropped_secret = true;
+                } else {
+                    field.value = refused.text(field.name);
+                }
+            }
+        }
+        Ok(Html(form_key::added_to(&self.render()?)?).into_response())
     }
 
-    /// Redirects to the path in `saved`, or shows the form again with the error.
-    pub(crate) fn finish(
+    /// Awaits `save` unless another user has changed an edited field, and redirects to the path that it returns.
+    pub(crate) async fn finish(
         self,
         submitted: &Submitted,
-        saved: Result<String, ClientError>,
+        save: impl Future<Output = Result<String, ClientError>>,
     ) -> Result<Response> {
-        match saved {
+        if let Some(field) = self.fields.iter().find(|field| field.has_conflict(submitted)) {
+            let now = match &field.control {
+                Control::Checkbox if field.original.is_empty() => "off".to_owned(),
+                _ => format!("{:?}", format!("{:.200}", field.original)),
+            };
+            return Err(invalid(format!(
+                "{} was changed to {now} while this form was open. Save again to replace that.",
+                field.label
+            )));
+        }
+        match save.await {
             Ok(path) => Ok(Redirect::to(&path).into_response()),
-            Err(
-                ClientError::Invalid(problems)
-                | ClientError::Conflict(problems)
-                | ClientError::NotFound(problems)
-                | ClientError::Forbidden(problems),
-            ) => {
-                let described: Vec<_> = problems.0.iter().map(|problem| self.described(problem)).collect();
-                self.refuse(submitted, described.join("; "))
-            }
-            Err(error @ ClientError::Server { .. }) => self.refuse(submitted, error.to_string()),
-            Err(error) => Err(Problem::from(error)),
+            Err(ClientError::Invalid(problems)) => Err(invalid(
+                Vec::from_iter(problems.0.iter().map(|problem| self.described(problem))).join("; "),
+            )),
+            Err(error) => Err(error.into()),
         }
     }
 
@@ -228,22 +220,11 @@ impl FormPage {
             None => problem.detail.clone(),
         }
     }
+}
 
-    /// Shows the form again with an error and the submitted values, except for secrets.
-    pub(crate) fn refuse(mut self, submitted: &Submitted, error: impl Into<String>) -> Result<Response> {
-        for field in &mut self.fields {
-            if field.is_secret {
-                self.dropped_secret |= !submitted.text(field.name).is_empty();
-            } else {
-                field.value = submitted.text(field.name);
-                if let Some(original) = submitted.original(field.name) {
-                    field.original = original;
-                }
-            }
-        }
-        self.error = Some(neutralized(error.into()));
-        Ok((StatusCode::UNPROCESSABLE_ENTITY, self.show()?).into_response())
-    }
+/// The refusal of a form's values.
+pub(crate) fn invalid(words: impl Into<String>) -> Problem {
+    Problem::new(StatusCode::UNPROCESSABLE_ENTITY, words)
 }
 
 /// Returns 403 unless `is_allowed`. The API checks the permission again.

@@ -4,10 +4,11 @@ use askama::Template;
 use axum::extract::Path;
 use axum::response::{Html, Response};
 
-use crate::assets;
 use crate::bidi::neutralized;
+use crate::outcome::Outcome;
 use crate::problem::{Problem, Result};
 use crate::session::CurrentUser;
+use crate::{assets, form_key};
 
 /// The data for the layout and its navigation bar.
 pub(crate) struct Layout {
@@ -22,6 +23,8 @@ pub(crate) struct Layout {
     pub(crate) rejected_reload: Option<wire::RejectedReload>,
     pub(crate) discovery: Vec<wire::DiscoveryStatus>,
     pub(crate) freezes: Vec<wire::Freeze>,
+    /// What has come of the form that led to this page.
+    pub(crate) outcome: Outcome,
 }
 
 impl Layout {
@@ -31,7 +34,13 @@ impl Layout {
 
     /// The groups of the navigation. Each has a heading, and the path and the label of its sections.
     pub(crate) fn sections(&self) -> [(&'static str, Vec<(&'static str, &'static str)>); 2] {
-        let daily = [("", "Home"), ("changes", "Changes"), ("workspaces", "Workspaces"), ("runs", "Runs")];
+        let daily = [
+            ("", "Home"),
+            ("changes", "Changes"),
+            ("workspaces", "Workspaces"),
+            ("runs", "Runs"),
+            ("drift", "Drift"),
+        ];
         let shared = [
             ("freezes", "Freezes"),
             ("policies", "Policies"),
@@ -53,7 +62,7 @@ impl Layout {
 
 /// Renders a template, and escapes bidirectional control characters.
 pub(crate) fn page(template: &impl Template) -> Result<Html<String>> {
-    Ok(Html(neutralized(template.render()?)))
+    Ok(Html(form_key::added_to(&neutralized(template.render()?))?))
 }
 
 /// Builds the layout of a page outside any organization.
@@ -66,6 +75,7 @@ pub(crate) fn frame_of(visitor: &CurrentUser, part: &'static str) -> Layout {
         rejected_reload: visitor.rejected_reload.clone(),
         discovery: visitor.discovery.clone(),
         freezes: visitor.freezes.clone(),
+        outcome: visitor.outcome.clone(),
     }
 }
 

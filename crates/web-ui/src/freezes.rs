@@ -8,9 +8,10 @@ use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 use wire::{Freeze, NewFreeze, RunApprovals};
 
-use crate::form::{Field, FormPage, Submitted, lines, require};
+use crate::fields::Submitted;
+use crate::form::{Field, FormPage, invalid, lines, require};
 use crate::frame::{Layout, page};
-use crate::problem::Result;
+use crate::problem::{Problem, Result};
 use crate::session::CurrentUser;
 
 /// In hours, with their labels.
@@ -48,6 +49,13 @@ pub(crate) async fn list(visitor: CurrentUser, Path(organization): Path<String>)
         freezes,
         owners,
     })
+}
+
+impl FreezesPage {
+    /// Whether the user has just tried to end this freeze.
+    fn is_refused(&self, freeze: &Freeze) -> bool {
+        self.frame.outcome.typed("end", "name") == freeze.name
+    }
 }
 
 async fn owners(client: &Client) -> Option<Vec<String>> {
@@ -97,27 +105,32 @@ pub(crate) async fn start(
     let form = form(&visitor, &organization, "")?;
     let hours = submitted.text("until");
     if DURATIONS.iter().all(|(known, _)| *known != hours) {
-        return form.refuse(&submitted, "Choose one of the durations.");
+        return Err(invalid("Choose one of the durations."));
     }
     let freeze = NewFreeze {
         workspaces: lines(&submitted.text("workspaces")),
         reason: submitted.text("reason"),
         until: hours.parse().ok().map(|hours| Timestamp::now() + SignedDuration::from_hours(hours)),
     };
-    form.finish(&submitted, visitor.client.start_freeze(&freeze).await.map(|_| path(&organization)))
+    form.finish(&submitted, async { visitor.client.start_freeze(&freeze).await.map(|_| path(&organization)) })
+        .await
 }
 
-#[derive(Deserialize)]
-pub(crate) struct EndForm {
-    name: String,
+/// What the end of a freeze does: it releases these plans, of which a newer commit may have changed some.
+fn released(applies: &[RunApprovals]) -> Vec<(&String, &Option<String>)> {
+    applies.iter().map(|apply| (&apply.run, &apply.newer_commit)).collect()
 }
 
 pub(crate) async fn end(
     visitor: CurrentUser,
     Path(organization): Path<String>,
-    Form(EndForm { name }): Form<EndForm>,
+    Form(submitted): Form<Submitted>,
 ) -> Result<Redirect> {
     require(visitor.is_owner, "end a freeze; an owner can")?;
+    let name = submitted.text("name");
+    if !submitted.has_shown(&released(&visitor.client.frozen_applies(&name).await?)) {
+        return Err(Problem::changed("The plans that this releases have changed"));
+    }
     visitor.client.end_freeze(&name).await?;
     Ok(Redirect::to(&path(&organization)))
 }

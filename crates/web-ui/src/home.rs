@@ -27,6 +27,10 @@ impl HomePage {
     fn link(&self, item: &OverviewItem) -> String {
         let organization = &self.organization;
         match (&item.run, &item.change, &item.workspaces[..]) {
+            (.., [workspace]) if item.is_drift => {
+                format!("{}/drift", workspace_path(organization, workspace))
+            }
+            _ if item.is_drift => format!("/app/{organization}/drift"),
             (Some(run), _, [workspace]) => format!("{}/runs/{run}", workspace_path(organization, workspace)),
             (_, Some(change), _) => format!("/app/{organization}/changes/{change}"),
             (.., [workspace]) => workspace_path(organization, workspace),

@@ -4,7 +4,7 @@
 //! browser ── cookie ──> page ── session token ──> client ── in-process ──> api
 //! ```
 //!
-//! The UI stores no data. It calls the API in-process as the signed-in user, so it has exactly that user's permissions.
+//! The UI stores no data, apart from the answers to recent forms, in memory. It calls the API in-process as the signed-in user, so it has exactly that user's permissions.
 //!
 //! ```text
 //! site        shared state         · guard   security headers and CSRF protection
@@ -14,6 +14,7 @@
 //! login       `terraform login`
 //! home, workspace, run, log, …   one module per page, with its template in templates/
 //! manage      the forms for API-managed objects, built with `form`
+//! submission  what every form passes: it acts once, and redirects to a page that shows its `outcome`
 //! live        server-sent events for the script
 //! ```
 //!
@@ -21,6 +22,7 @@
 //! * Every page and action works without JavaScript. The script only adds live updates.
 //! * Untrusted text never becomes HTML: templates escape it, and `log_lines` escapes logs.
 //! * Every mutation is a same-origin POST (`guard`), which the API authorizes again.
+//! * A form sends back what it showed, and is refused if its effect has changed.
 //! * Each session has its own token, which expires after 30 days or on sign-out.
 //!
 //! Failure modes: API errors are shown with the API's message. If the daemon is unreachable, an open page shows a notice
@@ -29,11 +31,13 @@
 #[cfg(feature = "oidc")]
 mod account;
 mod agents;
+mod answers;
 mod approvals;
 mod assets;
 mod audit;
 mod bidi;
 mod change_actions;
+mod change_forms;
 mod change_stages;
 mod changes;
 #[cfg(feature = "oidc")]
@@ -42,7 +46,10 @@ mod codes;
 mod decide;
 #[cfg(feature = "oidc")]
 mod discovery_cache;
+mod drift;
+mod fields;
 mod form;
+mod form_key;
 mod frame;
 mod freezes;
 mod governance;
@@ -57,15 +64,18 @@ mod login;
 mod manage;
 mod modules;
 mod organization;
+mod outcome;
 mod overrides;
 mod parts;
 mod plan;
 mod problem;
 mod progress;
+mod redirects;
 mod resource;
 mod resource_change;
 mod run;
 mod run_actions;
+mod run_checks;
 mod run_filter;
 mod run_list;
 mod run_path;
@@ -77,6 +87,7 @@ mod sorting;
 mod stages;
 mod start_form;
 mod state;
+mod submission;
 mod tokens;
 mod undo;
 mod user;
@@ -105,23 +116,24 @@ pub fn router(site: Site) -> Router {
         .route("/app", get(home::organizations))
         .route("/app/sign-in", get(sign_in::form).post(sign_in::submit))
         .route("/app/sign-in/{code}", get(sign_in::sign_in_with_link))
-        .route("/app/sign-in-link", post(sign_in::link))
         .route("/app/sign-out", post(session::sign_out))
         .route("/app/settings/tokens", get(tokens::show).post(tokens::create))
-        .route("/app/settings/tokens/{id}/delete", post(tokens::delete))
+        .route("/app/settings/tokens/revoke", post(tokens::revoke))
         .route(wire::LOGIN.authz, get(login::consent_page).post(login::approve))
-        .route(wire::LOGIN.token, post(login::exchange))
         .route("/app/events", get(live::changes))
         .route("/app/assets/{version}/{name}", get(frame::serve_asset))
         .route("/app/{organization}", get(home::show))
         .route("/app/{organization}/workspaces", get(workspaces::list))
         .route("/app/{organization}/changes", get(changes::list))
-        .route("/app/{organization}/changes/{change}", get(changes::show).post(changes::decide))
-        .route("/app/{organization}/changes/{change}/progress", get(changes::progress))
+        .route("/app/{organization}/changes/{change}", get(changes::show))
+        .route("/app/{organization}/changes/{change}/{action}", post(change_actions::submit))
         .route("/app/{organization}/changes/{change}/undo", get(undo::preview_undo).post(undo::undo))
         .route("/app/{organization}/approvals", get(approvals::show))
         .route("/app/{organization}/runs", get(run_list::show))
         .route("/app/{organization}/runs/{run}", get(run_list::find))
+        .route("/app/{organization}/drift", get(drift::of_organization))
+        .route("/app/{organization}/drift/{action}", post(drift::submit))
+        .route("/app/{organization}/workspaces/{workspace}/drift", get(drift::of_workspace))
         .route("/app/{organization}/freezes", get(freezes::list))
         .route("/app/{organization}/freezes/new", get(freezes::new).post(freezes::start))
         .route("/app/{organization}/freezes/end", post(freezes::end))
@@ -137,7 +149,8 @@ pub fn router(site: Site) -> Router {
             "/app/{organization}/workspaces/{workspace}/runs",
             get(workspace::show).post(workspace_overview::start),
         )
-        .route("/app/{organization}/workspaces/{workspace}/state", get(state::show).post(state::roll_back))
+        .route("/app/{organization}/workspaces/{workspace}/state", get(state::show))
+        .route("/app/{organization}/workspaces/{workspace}/state/roll-back", post(state::roll_back))
         .route("/app/{organization}/workspaces/{workspace}/governance", get(governance::show))
         .route("/app/{organization}/workspaces/{workspace}/state/resource", get(resource::show))
         .route("/app/{organization}/workspaces/{workspace}/state/diff", get(state::diff))
@@ -156,11 +169,13 @@ pub fn router(site: Site) -> Router {
         .route(&of_run("/logs/{stage}/raw"), get(log::raw))
         .route(&of_run("/logs/{stage}/part"), get(log::part))
         .route(&of_run("/logs/{stage}/stream"), get(live::log))
-        .route(&of_run("/comments"), post(decide::comment))
-        .route(&of_run("/override"), post(decide::override_codes))
-        .route(&of_run("/retry"), post(decide::retry))
         .route(&of_run("/{action}"), post(decide::act))
         .merge(manage::routes())
+        .method_not_allowed_fallback(redirects::to_page_above)
+        .layer(axum::middleware::from_fn_with_state(site.clone(), submission::submit))
+        // Programs post these.
+        .route("/app/sign-in-link", post(sign_in::link))
+        .route(wire::LOGIN.token, post(login::exchange))
         .layer(axum::middleware::from_fn_with_state(site.clone(), guard::guard))
         .layer(CompressionLayer::new())
         .with_state(site)

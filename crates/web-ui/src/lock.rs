@@ -1,56 +1,56 @@
 //! Locks and unlocks a workspace.
 
 use axum::extract::{Form, Path};
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, Uri};
 use axum::response::Redirect;
-use serde::Deserialize;
+use client::Client;
 
+use crate::fields::Submitted;
 use crate::problem::{Problem, Result};
+use crate::redirects::page_of_form;
 use crate::session::CurrentUser;
 use crate::workspace_head::WorkspacePath;
-
-#[derive(Deserialize)]
-pub(crate) struct LockForm {
-    #[serde(default)]
-    reason: String,
-}
 
 pub(crate) async fn lock(
     visitor: CurrentUser,
     Path(place): Path<WorkspacePath>,
-    Form(locking): Form<LockForm>,
+    Form(submitted): Form<Submitted>,
 ) -> Result<Redirect> {
     let client = visitor.client.in_organization(&place.organization);
     let workspace = client.workspace(&place.workspace).await?;
-    client.lock_workspace(&workspace.id, locking.reason.trim()).await?;
+    client.lock_workspace(&workspace.id, submitted.text("reason").trim()).await?;
     Ok(Redirect::to(&place.address()))
 }
 
-/// Releases the user's own lock or the daemon's, but never another user's.
-pub(crate) async fn unlock(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Redirect> {
-    let client = visitor.client.in_organization(&place.organization);
-    client.unlock_workspace(&client.workspace(&place.workspace).await?.id).await?;
-    Ok(Redirect::to(&place.address()))
+/// The workspace's ID, if it still has the lock that the form showed.
+async fn with_shown_lock(client: &Client, place: &WorkspacePath, submitted: &Submitted) -> Result<String> {
+    let workspace = client.in_organization(&place.organization).workspace(&place.workspace).await?;
+    match submitted.has_shown(&workspace.locked_at()) {
+        true => Ok(workspace.resource.id),
+        false => Err(Problem::changed("The lock has changed")),
+    }
 }
 
-#[derive(Deserialize)]
-pub(crate) struct ForceUnlockForm {
-    locked_at: jiff::Timestamp,
+/// Releases the user's own lock or the daemon's, but never another user's. A run's page has this form too.
+pub(crate) async fn unlock(
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
+    headers: HeaderMap,
+    address: Uri,
+    Form(submitted): Form<Submitted>,
+) -> Result<Redirect> {
+    visitor.client.unlock_workspace(&with_shown_lock(&visitor.client, &place, &submitted).await?).await?;
+    Ok(Redirect::to(&page_of_form(&headers, &address)))
 }
 
 pub(crate) async fn force_unlock(
     visitor: CurrentUser,
     Path(place): Path<WorkspacePath>,
-    Form(shown): Form<ForceUnlockForm>,
+    Form(submitted): Form<Submitted>,
 ) -> Result<Redirect> {
-    let client = visitor.client.in_organization(&place.organization);
-    let workspace = client.workspace(&place.workspace).await?;
-    if workspace.locked_at() != Some(shown.locked_at) {
-        return Err(Problem::new(
-            StatusCode::CONFLICT,
-            "The lock has changed since the page was loaded. Reload it.",
-        ));
-    }
-    client.force_unlock_workspace(&workspace.id).await?;
+    visitor
+        .client
+        .force_unlock_workspace(&with_shown_lock(&visitor.client, &place, &submitted).await?)
+        .await?;
     Ok(Redirect::to(&place.address()))
 }

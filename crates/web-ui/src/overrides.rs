@@ -1,38 +1,40 @@
 //! The override form of the run page.
 
-use client::{Client, ClientError, Run};
-use wire::{RunOverride, UnappliedCommits};
+use wire::RunOverride;
 
-/// What the user can override in a run.
-#[derive(Default)]
+/// What can be overridden in a run.
 pub(crate) struct OverrideForm {
+    /// What the user can override.
     pub(crate) choices: Vec<RunOverride>,
-    /// The choices, and the overrides that the user cannot make.
-    pub(crate) all: Vec<RunOverride>,
-    /// What an override or an approval would ship.
-    pub(crate) commits: UnappliedCommits,
+    /// What only other users can.
+    pub(crate) of_others: Vec<RunOverride>,
 }
 
 impl OverrideForm {
-    pub(crate) async fn of(client: &Client, run: &Run) -> Result<Self, ClientError> {
-        if !run.may_have_overrides() {
-            return Ok(Self::default());
-        }
-        let all = client.overrides(&run.id).await?;
-        let choices = Vec::from_iter(all.iter().filter(|one| one.refusal.is_none()).cloned());
-        // The run must stay readable while its repository is not.
-        let ships = all.iter().any(|one| one.ships);
-        let commits = if ships { client.unapplied_commits(&run.id).await.ok() } else { None };
-        Ok(Self { choices, all, commits: commits.unwrap_or_default() })
+    pub(crate) fn of(all: &[RunOverride]) -> Self {
+        let (choices, mut of_others): (_, Vec<_>) =
+            all.iter().cloned().partition(|one| one.refusal.is_none());
+        of_others.retain(|one| !one.permitted.is_empty());
+        Self { choices, of_others }
     }
 
-    /// What only other users can override.
-    pub(crate) fn of_others(&self) -> Vec<&RunOverride> {
-        self.all.iter().filter(|one| one.refusal.is_some() && !one.permitted.is_empty()).collect()
-    }
-
-    /// Whether a choice also confirms the plan.
+    /// Whether a choice confirms or applies the plan.
     pub(crate) fn confirms(&self) -> bool {
-        self.choices.iter().any(|one| one.confirms)
+        self.choices.iter().any(|one| one.confirms || one.applies)
+    }
+
+    pub(crate) fn button(&self) -> &'static str {
+        button(self.choices.iter())
+    }
+}
+
+/// The words on the button that makes any of these overrides.
+pub(crate) fn button<'o>(mut overrides: impl Iterator<Item = &'o RunOverride> + Clone) -> &'static str {
+    if overrides.clone().all(|one| one.applies) {
+        "Override and apply"
+    } else if overrides.any(|one| one.applies || one.confirms) {
+        "Override, and apply when possible"
+    } else {
+        "Override"
     }
 }

@@ -7,7 +7,7 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 use client::{Run, Stage, Tone};
 use jiff::Timestamp;
-use wire::{ChangeSummary, ExecutedStep, PlanCounts, RunState, Turn};
+use wire::{ChangeSummary, DriftStatus, ExecutedStep, PlanCounts, Turn};
 
 /// Renders a `<time>` element, which the script converts to a relative time.
 pub(crate) struct TimeElement(Timestamp);
@@ -47,11 +47,11 @@ pub(crate) struct StateBadge<'r> {
 impl HtmlSafe for StateBadge<'_> {}
 
 pub(crate) fn state(run: &Run) -> StateBadge<'_> {
-    StateBadge { tone: tone(run.tone()), name: run.status_label() }
+    StateBadge { tone: tone(run.tone()), name: run.label() }
 }
 
-pub(crate) fn named_state<'n>(state: &RunState, name: &'n str) -> StateBadge<'n> {
-    StateBadge { tone: tone(Tone::of_label(state, name)), name }
+pub(crate) fn standing(standing: &wire::RunStanding) -> StateBadge<'_> {
+    StateBadge { tone: tone(standing.tone), name: &standing.label }
 }
 
 /// Renders a plan's resource counts, and colours the non-zero ones.
@@ -163,6 +163,7 @@ pub(crate) fn change_title(change: &ChangeSummary) -> String {
 }
 
 /// The pagination links of a list.
+#[derive(Default)]
 pub(crate) struct PageLinks {
     pub(crate) total: Option<u64>,
     pub(crate) previous: Option<String>,
@@ -204,12 +205,13 @@ impl PageQuery {
     }
 }
 
-/// The badge of a workspace whose last drift check was not clean.
-pub(crate) const fn drift(drift: &wire::Drift) -> Option<&'static str> {
-    match (drift.status, drift.checked_at) {
-        (wire::DriftStatus::Clean, _) | (_, None) => None,
-        (wire::DriftStatus::Unknown, _) => Some("drift unknown"),
-        (status, _) => Some(status.as_str()),
+/// The CSS class and the words for a drift check's result.
+pub(crate) const fn drift(status: DriftStatus) -> (&'static str, &'static str) {
+    match status {
+        DriftStatus::Clean => ("good", "No drift"),
+        DriftStatus::Drifted => ("waits", "Drifted"),
+        DriftStatus::ChecksFailed => ("waits", "Checks failed"),
+        DriftStatus::Unknown => ("plain", "Drift unknown"),
     }
 }
 

@@ -1,17 +1,19 @@
 //! Error pages.
 
 use askama::Template;
+use axum::Extension;
 use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use client::ClientError;
 
 use crate::assets;
 use crate::bidi::neutralized;
+use crate::outcome::{Notice, Outcome};
 
 /// The result of a page handler.
 pub(crate) type Result<T, E = Problem> = std::result::Result<T, E>;
 
-/// An error that renders as an HTML page.
+/// An error. It is a page of its own, or after a form, a notice on the form's page.
 #[derive(Debug, Template)]
 #[template(path = "problem.html")]
 pub(crate) struct Problem {
@@ -28,6 +30,11 @@ impl Problem {
 
     pub(crate) fn not_found(words: impl Into<String>) -> Self {
         Self::new(StatusCode::NOT_FOUND, words)
+    }
+
+    /// A form's effect is no longer the one that its page showed.
+    pub(crate) fn changed(what: &str) -> Self {
+        Self::new(StatusCode::CONFLICT, format!("{what} since the page was loaded. Check it again."))
     }
 
     fn title(&self) -> &'static str {
@@ -87,6 +94,9 @@ impl IntoResponse for Problem {
         }
         let status = self.status;
         let page = self.render().unwrap_or_else(|_| self.words.clone());
-        (status, Html(neutralized(page))).into_response()
+        // After a server's error, a part may have been done.
+        let lead = if status.is_client_error() { "Not done" } else { "That failed" };
+        let notice = Notice::bad(format!("{lead}: {}.", self.words.trim_end_matches('.')));
+        (status, Extension(Outcome::of(vec![notice])), Html(neutralized(page))).into_response()
     }
 }

@@ -2,16 +2,13 @@
 
 use askama::Template;
 use axum::extract::{Path, Query};
-use axum::http::StatusCode;
-use axum::response::{Html, IntoResponse as _, Redirect, Response};
-use client::{CheckedPolicy, Client, ClientError, LogPosition, Planned, PolicyCheck, Run, RunEvent, Stage};
+use axum::response::{Html, Redirect};
+use client::{ClientError, LogPosition, Planned, Run, Stage};
 use jiff::Timestamp;
 use lifecycle::{Progress, State};
 use review::Review;
 use serde::Deserialize;
-use serde_json::Value;
-use text::terminal;
-use wire::{ExecutedStep, NextStep, Offer, PolicyResult, RunEventAttributes, TaskResult};
+use wire::{ExecutedStep, Moment, NextStep, Offer, RunDetails, RunEventAttributes};
 
 use crate::frame::{Layout, page};
 use crate::log::Excerpt;
@@ -19,6 +16,7 @@ use crate::overrides::OverrideForm;
 use crate::plan::{PlanQuery, PlanView};
 use crate::problem::{Problem, Result};
 use crate::run_actions::AvailableActions;
+use crate::run_checks::{self, PolicyRow, TaskRow};
 use crate::run_path::RunPath;
 use crate::session::CurrentUser;
 use crate::stages::{Span, spans};
@@ -53,28 +51,6 @@ struct TimelineEntry {
     comment: Option<String>,
 }
 
-/// A policy's result.
-struct PolicyRow {
-    name: String,
-    level: String,
-    class: &'static str,
-    result: String,
-    description: String,
-    says: Vec<String>,
-}
-
-/// A run task's result.
-struct TaskRow {
-    name: String,
-    /// The task's stage and enforcement level.
-    level: String,
-    class: &'static str,
-    result: String,
-    message: String,
-    /// The URL of the task's details.
-    link: Option<String>,
-}
-
 #[derive(Template)]
 #[template(path = "run.html")]
 struct RunPage {
@@ -86,11 +62,8 @@ struct RunPage {
     progress: Option<crate::progress::Section>,
     decision: AvailableActions,
     overrides: OverrideForm,
-    approvals: Option<wire::RunApprovals>,
-    origin: wire::RunOrigin,
+    details: RunDetails,
     next: NextStep,
-    can_retry: bool,
-    can_undo: bool,
     review: Option<Review>,
     /// Whether the plan's log stands in for its review.
     is_unreviewable: bool,
@@ -104,8 +77,6 @@ struct RunPage {
     log: Option<(Stage, Excerpt)>,
     /// The resource usage of the selected stage's steps.
     steps: Vec<ExecutedStep>,
-    /// The error from the user's last action.
-    notice: Option<String>,
 }
 
 pub(crate) async fn show(
@@ -113,104 +84,61 @@ pub(crate) async fn show(
     Path(place): Path<RunPath>,
     Query(wanted): Query<RunPageQuery>,
 ) -> Result<Html<String>> {
-    render(&visitor, place, wanted, None).await
-}
-
-/// Renders the run page with status 409 and an error notice.
-pub(crate) async fn with_notice(visitor: &CurrentUser, place: RunPath, notice: String) -> Result<Response> {
-    let page = render(visitor, place, RunPageQuery::default(), Some(notice)).await?;
-    Ok((StatusCode::CONFLICT, page).into_response())
+    let client = &visitor.client;
+    let (run, details) = client.run_view(&place.run).await?;
+    if !run.is_in(&place.organization, &place.workspace) {
+        return Err(Problem::not_found(format!(
+            "The workspace {} has no run {}.",
+            place.workspace, place.run
+        )));
+    }
+    let planned = client.planned(&run, &wanted.plan.filter()?).await?;
+    let is_unreviewable = planned == Planned::Unreviewable;
+    let (review, edits) = planned.into_parts();
+    let plan =
+        PlanView::of(edits.unwrap_or_default(), &place.address(), wanted.plan, wanted.changes == "all");
+    let wanted_log = wanted.log.as_deref().or(is_unreviewable.then_some(Stage::Plan.as_str()));
+    let (tabs, log) = log(&visitor, &run, wanted_log).await?;
+    let steps = match &log {
+        Some((stage, _)) => client.execution(&run.id, *stage).await?,
+        None => Vec::new(),
+    };
+    let policies = details.policy_check.iter().flat_map(run_checks::policies);
+    let (passed_policies, failed_policies): (_, Vec<_>) = policies.partition(|policy| policy.class == "good");
+    let (advisories, failed_policies) =
+        failed_policies.into_iter().partition(|policy| policy.class == "waits");
+    let has_confirmed =
+        details.approvals.as_ref().is_some_and(|approvals| approvals.confirmed_by.contains(&visitor.name));
+    let is_automatic = run.created_by.as_deref() == Some(lifecycle::access::DAEMON);
+    let page_of = RunPage {
+        tasks: details.task_results.iter().map(run_checks::task).collect(),
+        // The next step names the freeze that concerns this run.
+        frame: Layout { freezes: Vec::new(), ..Layout::new(&visitor, &place.organization, "workspaces") },
+        spans: spans(&run, Timestamp::now()),
+        progress: crate::progress::section(client, &run, &place).await,
+        decision: AvailableActions::of(&run, review.as_ref(), has_confirmed, Timestamp::now()),
+        overrides: OverrideForm::of(&details.overrides),
+        moments: moments(&details.timeline, is_automatic.then_some(&details.origin.cause)),
+        next: run.next_step().clone(),
+        advisories,
+        failed_policies,
+        passed_policies,
+        place,
+        run,
+        details,
+        review,
+        is_unreviewable,
+        plan,
+        tabs,
+        log,
+        steps,
+    };
+    page(&page_of)
 }
 
 /// Redirects from `/app/ORGANIZATION/WORKSPACE/runs/RUN`, the URL that Terraform prints.
 pub(crate) async fn redirect_cli_url(Path(place): Path<RunPath>) -> Redirect {
     Redirect::permanent(&place.address())
-}
-
-async fn render(
-    visitor: &CurrentUser,
-    place: RunPath,
-    wanted: RunPageQuery,
-    notice: Option<String>,
-) -> Result<Html<String>> {
-    let client = &visitor.client;
-    let id = place.run.as_str();
-    let here = client.in_organization(&place.organization);
-    let (run, workspace) = futures::try_join!(client.run(id), here.workspace(&place.workspace))?;
-    if run.workspace_id() != Some(&workspace.id) {
-        return Err(Problem::not_found(format!("The workspace {} has no run {id}.", place.workspace)));
-    }
-    let filter = wanted.plan.filter()?;
-    let (checks, events, planned) =
-        futures::try_join!(client.policy_checks(id), client.run_events(id), client.planned(id, &filter))?;
-    let is_unreviewable = planned == Planned::Unreviewable;
-    let (review, edits) = planned.into_parts();
-    let stages = match run.relationships.task_stages.to_many() {
-        [] => Vec::new(),
-        _ => client.task_stages(id).await?,
-    };
-    let plan =
-        PlanView::of(edits.unwrap_or_default(), &place.address(), wanted.plan, wanted.changes == "all");
-    let wanted_log = wanted.log.as_deref().or(is_unreviewable.then_some(Stage::Plan.as_str()));
-    let (tabs, log) = log(visitor, &run, wanted_log).await?;
-    let steps = match &log {
-        Some((stage, _)) => client.execution(id, *stage).await?,
-        None => Vec::new(),
-    };
-    let policies = checks.iter().flat_map(policies);
-    let (passed_policies, failed_policies): (_, Vec<_>) = policies.partition(|policy| policy.class == "good");
-    let (advisories, failed_policies) =
-        failed_policies.into_iter().partition(|policy| policy.class == "waits");
-    let has_waiting_plan = run.state().is_some_and(State::has_waiting_plan);
-    let approvals = if has_waiting_plan { client.approvals(id).await.ok() } else { None };
-    let (overrides, origin, next) =
-        futures::try_join!(OverrideForm::of(client, &run), client.run_origin(id), next_step(client, &run))?;
-    let has_confirmed =
-        approvals.as_ref().is_some_and(|approvals| approvals.confirmed_by.contains(&visitor.name));
-    let decision = AvailableActions::of(&run, review.as_ref(), has_confirmed, Timestamp::now());
-    let is_automatic = run.created_by.as_deref() == Some(lifecycle::access::DAEMON);
-    let moments = moments(&events, is_automatic.then_some(&origin.cause));
-    let can_undo = run.progress(Stage::Apply) == client::Progress::Begun
-        && client.in_organization(&place.organization).remedies(id).await?.can_undo;
-    let page_of = RunPage {
-        can_undo,
-        next,
-        advisories,
-        overrides,
-        origin,
-        tasks: stages.iter().flat_map(|stage| &stage.results).map(task).collect(),
-        // The next step names the freeze that concerns this run.
-        frame: Layout { freezes: Vec::new(), ..Layout::new(visitor, &place.organization, "workspaces") },
-        spans: spans(&run, Timestamp::now()),
-        progress: crate::progress::section(client, &run, &place).await,
-        decision,
-        approvals,
-        can_retry: run.is_final() && workspace.permissions.can_queue_run,
-        failed_policies,
-        passed_policies,
-        place,
-        run,
-        review,
-        is_unreviewable,
-        plan,
-        moments,
-        tabs,
-        log,
-        steps,
-        notice,
-    };
-    page(&page_of)
-}
-
-/// The form of a confirmation identifies the warnings of `run`, so it must show those, and not ones that were read later.
-async fn next_step(client: &Client, run: &Run) -> Result<NextStep, ClientError> {
-    let mut next = client.next_step(&run.id).await?;
-    next.warnings = run.next_step().map_or_else(|| run.warnings(), |own| own.warnings.clone());
-    if next.offer.is_some_and(Offer::confirms) && !run.can_confirm() {
-        // The plan finished between the two requests, so the page does not have it yet.
-        next.offer = None;
-    }
-    Ok(next)
 }
 
 /// Returns the log tabs, and the log tail of the `wanted` stage, by default the latest.
@@ -241,9 +169,9 @@ fn checks_policies(run: &Run) -> bool {
 }
 
 /// Converts run events to timeline entries. `cause` is why the daemon queued the run, if it did.
-fn moments(events: &[RunEvent], cause: Option<&String>) -> Vec<TimelineEntry> {
-    let moment = |(index, event): (usize, &RunEvent)| TimelineEntry {
-        at: event.created_at,
+fn moments(events: &[Moment], cause: Option<&String>) -> Vec<TimelineEntry> {
+    let moment = |(index, event): (usize, &Moment)| TimelineEntry {
+        at: event.at,
         what: match (cause, event.description.as_str()) {
             (Some(cause), _) if index == 0 => format!("Queued: {cause}"),
             (_, "") => event.action.to_string(),
@@ -260,87 +188,17 @@ fn moments(events: &[RunEvent], cause: Option<&String>) -> Vec<TimelineEntry> {
     events.iter().enumerate().map(moment).collect()
 }
 
-fn task(result: &TaskResult) -> TaskRow {
-    let said = &result.attributes;
-    let is_address = |url: &&String| url.starts_with("https://") || url.starts_with("http://");
-    TaskRow {
-        name: terminal::line(&said.task_name),
-        level: format!("{}, {}", said.stage.replace('_', "-"), said.workspace_task_enforcement_level),
-        class: match said.status.as_ref() {
-            "passed" => "good",
-            "failed" | "errored" => "bad",
-            _ => "works",
-        },
-        result: said.status.to_string(),
-        message: terminal::text(&said.message),
-        link: said.url.as_ref().filter(is_address).cloned(),
-    }
-}
-
-fn policies(check: &PolicyCheck) -> Vec<PolicyRow> {
-    let mut rows = Vec::new();
-    for set in check.result.as_ref().map(PolicyResult::sets).unwrap_or_default() {
-        if let Some(error) = &set.error {
-            rows.push(PolicyRow {
-                name: terminal::line(&set.name),
-                level: "hard-mandatory".to_owned(),
-                class: "bad",
-                result: "can't be loaded".to_owned(),
-                description: String::new(),
-                says: texts(error),
-            });
-        }
-        rows.extend(set.policies.iter().map(|policy| row(&set.name, policy)));
-    }
-    rows
-}
-
-fn row(set: &str, policy: &CheckedPolicy) -> PolicyRow {
-    let class = match (policy.result.as_str(), policy.level.as_str()) {
-        ("passed", _) => "good",
-        (_, "advisory") => "waits",
-        _ => "bad",
-    };
-    let says = ["messages", "error", "prints"].into_iter().filter_map(|key| policy.more.get(key));
-    PolicyRow {
-        name: terminal::line(&format!("{set}/{}", policy.name)),
-        level: terminal::line(&policy.level),
-        class,
-        result: terminal::line(&policy.result),
-        description: terminal::text(policy.description.as_deref().unwrap_or_default().trim()),
-        says: says.flat_map(texts).collect(),
-    }
-}
-
-/// Recursively collects the messages in a policy result.
-fn texts(value: &Value) -> Vec<String> {
-    match value {
-        Value::String(text) => vec![terminal::text(text.trim())],
-        Value::Array(all) => all.iter().flat_map(texts).collect(),
-        Value::Object(all) => all
-            .get("message")
-            .or_else(|| all.get("text"))
-            .map(texts)
-            .unwrap_or_else(|| all.values().flat_map(texts).collect()),
-        _ => Vec::new(),
-    }
-}
-
 impl RunPage {
-    /// Lists the run's non-default modes, such as destroy.
-    fn kind(&self) -> String {
-        let facts = [(self.run.plan_only, "plan-only"), (self.run.is_destroy, "destroy")];
-        let facts = facts.into_iter().filter(|(is, _)| *is).map(|(_, name)| name);
-        let auto_apply = self.run.auto_apply.then_some("auto-apply");
-        facts.chain(self.run.options.modes()).chain(auto_apply).collect::<Vec<_>>().join(", ")
-    }
-
     fn offers(&self, offer: Offer) -> bool {
         self.next.offer == Some(offer)
     }
 
     fn starts_apply(&self) -> bool {
-        self.offers(Offer::Apply) || self.offers(Offer::ApproveAndApply)
+        self.run.signalbox.standing.confirmation_applies
+    }
+
+    fn is_drift_check(&self) -> bool {
+        self.run.signalbox.source == "drift-check"
     }
 
     fn has_waiting_plan(&self) -> bool {
@@ -357,8 +215,8 @@ impl RunPage {
 
     /// Whether a rule counts every confirmation so far.
     fn are_all_approvals(&self) -> bool {
-        let rules = || self.approvals.iter().flat_map(|approvals| &approvals.rules);
-        self.origin.approvers.iter().all(|user| rules().any(|rule| rule.approved_by.contains(user)))
+        let rules = || self.details.approvals.iter().flat_map(|approvals| &approvals.rules);
+        self.details.origin.approvers.iter().all(|user| rules().any(|rule| rule.approved_by.contains(user)))
     }
 
     /// Whether a run task has not passed, which matters more than the plan.

@@ -45,7 +45,8 @@ impl AvailableActions {
         Self {
             withdraw: can.is_confirmable && has_confirmed,
             discard: can.is_discardable && may.can_discard,
-            replan: can.is_discardable && may.can_discard && !run.plan_only,
+            // The permission to comment is that to queue runs.
+            replan: can.is_discardable && may.can_discard && may.can_comment && !run.plan_only,
             cancel: can.is_cancelable && may.can_cancel,
             force_cancel: can_kill && later.is_none(),
             force_cancel_from: later,

@@ -1,8 +1,12 @@
 //! The filters of a list of runs.
 
+use std::collections::BTreeSet;
+
 use client::{Run, RunFilter, RunSearch};
 use lifecycle::State;
-use lifecycle::wire::run_status;
+use lifecycle::catalog::HELD;
+use lifecycle::next_step::QUEUED;
+use lifecycle::readiness::{CONFIRMED_FROZEN, CONFIRMED_WAITING, NEEDS_APPROVAL};
 use serde::Deserialize;
 
 use crate::sorting::Heading;
@@ -19,16 +23,25 @@ pub(crate) struct RunQuery {
     pub(crate) sort: String,
 }
 
+/// The value of `operation` that lists drift checks, which are otherwise left out.
+const DRIFT_CHECK: &str = "drift_check";
+
 /// An option of a `<select>` element.
 pub(crate) struct Choice {
-    pub(crate) value: &'static str,
+    pub(crate) value: String,
     pub(crate) label: String,
     pub(crate) is_selected: bool,
 }
 
-fn choice(value: &'static str, selected: &str) -> Choice {
-    let label = if value == run_status(State::NeedsConfirmation) { "needs confirmation" } else { value };
-    Choice { value, label: label.replace('_', " "), is_selected: value == selected }
+/// Every status that a run can display.
+fn labels() -> BTreeSet<&'static str> {
+    let others = [NEEDS_APPROVAL, CONFIRMED_FROZEN, CONFIRMED_WAITING, QUEUED, HELD];
+    State::all().into_iter().map(State::name).chain(others).collect()
+}
+
+/// A status in a query, such as `needs_approval`.
+fn slug(label: &str) -> String {
+    label.to_lowercase().replace(' ', "_").replace(['(', ')', ','], "")
 }
 
 impl RunQuery {
@@ -67,7 +80,8 @@ impl RunQuery {
     pub(crate) fn sort(&self, runs: &mut [Run]) {
         runs.sort_by(|one, other| {
             let order = match self.order().trim_start_matches('-') {
-                "state" => one.status_label().cmp(other.status_label()),
+                "workspace" => one.workspace_name.cmp(&other.workspace_name),
+                "state" => one.label().cmp(other.label()),
                 "plan" => one.plan_counts().cmp(&other.plan_counts()),
                 "user" => one.initiator().cmp(other.initiator()),
                 _ => one.created_at.cmp(&other.created_at),
@@ -77,25 +91,35 @@ impl RunQuery {
     }
 
     pub(crate) fn criteria(&self, workspace_id: Option<&str>) -> RunFilter {
-        let list = |text: &String| Some(text.clone()).filter(|text| !text.is_empty()).into_iter().collect();
+        let label = labels().into_iter().find(|label| slug(label) == self.status).unwrap_or(&self.status);
         let search = RunSearch {
-            operations: list(&self.operation),
+            operations: Vec::from_iter(
+                client::RUN_OPERATIONS.into_iter().find(|one| *one == self.operation).map(str::to_owned),
+            ),
+            drift_checks: Some(self.operation == DRIFT_CHECK),
+            label: label.to_owned(),
             user: self.user.trim().to_owned(),
             text: self.q.trim().to_owned(),
             ..RunSearch::default()
         };
-        RunFilter { workspace_id: workspace_id.map(str::to_owned), statuses: list(&self.status), search }
+        RunFilter { workspace_id: workspace_id.map(str::to_owned), statuses: Vec::new(), search }
     }
 
     pub(crate) fn statuses(&self) -> Vec<Choice> {
-        let mut all: Vec<_> =
-            State::all().into_iter().map(|state| choice(run_status(state), &self.status)).collect();
-        all.sort_by(|a, b| a.label.cmp(&b.label));
-        all.dedup_by_key(|choice| choice.value);
-        all
+        let choice = |label: &str| Choice {
+            value: slug(label),
+            label: label.to_owned(),
+            is_selected: slug(label) == self.status,
+        };
+        labels().into_iter().map(choice).collect()
     }
 
     pub(crate) fn operations(&self) -> Vec<Choice> {
-        client::RUN_OPERATIONS.map(|operation| choice(operation, &self.operation)).into()
+        let choice = |value: &str| Choice {
+            value: value.to_owned(),
+            label: value.replace('_', " "),
+            is_selected: value == self.operation,
+        };
+        client::RUN_OPERATIONS.into_iter().chain([DRIFT_CHECK]).map(choice).collect()
     }
 }

@@ -30,8 +30,9 @@ pub(crate) async fn show(
     Query(query): Query<RunQuery>,
 ) -> Result<Html<String>> {
     let client = visitor.client.in_organization(&organization);
-    let found = client.runs(&query.criteria(None), query.page_number(), PAGE_SIZE).await?;
-    let pages = PageLinks::of(&found, |page| format!("?{}", query.for_page(page, "")));
+    let mut found = client.runs(&query.criteria(None), query.page_number(), PAGE_SIZE).await?;
+    let pages = PageLinks::of(&found, |page| format!("?{}", query.for_page(page, &query.sort)));
+    query.sort(&mut found.items);
     page(&RunsPage {
         frame: Layout::new(&visitor, &organization, "runs"),
         organization,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use client::{Client, ClientError};
 use jiff::Timestamp;
@@ -12,7 +12,9 @@ use serde::Deserialize;
 use wire::{NewToken, RejectedReload};
 
 use crate::Site;
+use crate::outcome::{ENDED, Outcome};
 use crate::problem::{Problem, Result};
+use crate::redirects::{outcome_in, page_of_form, with_outcome};
 
 const COOKIE: &str = "signalbox";
 /// The lifetime of a session.
@@ -32,6 +34,8 @@ pub(crate) struct CurrentUser {
     pub(crate) discovery: Vec<wire::DiscoveryStatus>,
     /// The freezes that stop applies now.
     pub(crate) freezes: Vec<wire::Freeze>,
+    /// What has come of the form that led to this page.
+    pub(crate) outcome: Outcome,
     session: Session,
 }
 
@@ -48,6 +52,11 @@ pub(crate) fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> 
     let mut pairs =
         cookies.flat_map(|cookies| cookies.split(';')).filter_map(|cookie| cookie.trim().split_once('='));
     pairs.find_map(|(known, value)| (known == name).then_some(value))
+}
+
+/// The value of the session cookie; empty without one.
+pub(crate) fn cookie_of_session(headers: &HeaderMap) -> &str {
+    cookie(headers, COOKIE).unwrap_or_default()
 }
 
 impl Session {
@@ -71,7 +80,10 @@ impl FromRequestParts<Site> for CurrentUser {
     type Rejection = Response;
 
     async fn from_request_parts(parts: &mut Parts, site: &Site) -> std::result::Result<Self, Response> {
-        let here = parts.uri.path_and_query().map(ToString::to_string).unwrap_or_default();
+        let here = match parts.method {
+            Method::POST => with_outcome(&page_of_form(&parts.headers, &parts.uri), ENDED),
+            _ => parts.uri.path_and_query().map(ToString::to_string).unwrap_or_default(),
+        };
         let sign_in = || SignIn(here).into_response();
         let Some(session) = Session::of(&parts.headers) else { return Err(sign_in()) };
         let Ok(client) = site.client(&session.token) else { return Err(sign_in()) };
@@ -86,7 +98,12 @@ impl FromRequestParts<Site> for CurrentUser {
                 let rejected_reload = status.and_then(|status| status.rejected_reload);
                 let mut freezes = client.freezes().await.unwrap_or_default();
                 freezes.retain(|freeze| freeze.is_active);
+                let outcome = outcome_in(&parts.uri).and_then(|id| match id.as_str() {
+                    ENDED => Some(Outcome::of_ended_session()),
+                    id => site.answers().outcome(id, cookie_of_session(&parts.headers), Timestamp::now()),
+                });
                 Ok(Self {
+                    outcome: outcome.unwrap_or_default(),
                     client,
                     name,
                     id: account.id,
@@ -109,14 +126,6 @@ pub(crate) struct Next {
     pub(crate) next: String,
 }
 
-/// Returns `next` if it is a web UI path, and otherwise `/app`, to prevent open redirects.
-pub(crate) fn safe_redirect(next: &str) -> &str {
-    let is_own = next.starts_with("/app")
-        && !next.contains(|char: char| char == '\\' || char.is_control())
-        && !next.starts_with("/app/sign-");
-    if is_own { next } else { "/app" }
-}
-
 pub(crate) async fn sign_out(visitor: CurrentUser) -> Result<Response> {
     match visitor.client.delete_token(&visitor.session.id).await {
         // The token may already be deleted.
@@ -129,16 +138,40 @@ pub(crate) async fn sign_out(visitor: CurrentUser) -> Result<Response> {
 
 pub(crate) type SetCookie = [(header::HeaderName, HeaderValue); 1];
 
-/// Exchanges a user token for a session cookie. The inner error explains a rejected token.
-pub(crate) async fn begin(site: &Site, token: &str) -> Result<std::result::Result<SetCookie, &'static str>> {
-    const NOBODY: &str = "This token is not valid.";
+/// Why a token cannot begin a session.
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Rejection {
+    Invalid,
+    Shared,
+}
+
+impl Rejection {
+    /// Its name in a query.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Invalid => "invalid",
+            Self::Shared => "shared",
+        }
+    }
+
+    pub(crate) const fn words(self) -> &'static str {
+        match self {
+            Self::Invalid => "This token is not valid.",
+            Self::Shared => "This is not a user token. Sign in with your own token.",
+        }
+    }
+}
+
+/// Exchanges a user token for a session cookie.
+pub(crate) async fn begin(site: &Site, token: &str) -> Result<std::result::Result<SetCookie, Rejection>> {
     let client = match site.client(token) {
         Ok(client) => client,
-        Err(_) => return Ok(Err(NOBODY)),
+        Err(_) => return Ok(Err(Rejection::Invalid)),
     };
     let account = match client.account().await {
         Ok(account) => account,
-        Err(ClientError::Unauthorized { .. }) => return Ok(Err(NOBODY)),
+        Err(ClientError::Unauthorized { .. }) => return Ok(Err(Rejection::Invalid)),
         Err(error) => return Err(error.into()),
     };
     let expired_at = Timestamp::now().checked_add(SESSION_TTL).ok();
@@ -147,7 +180,7 @@ pub(crate) async fn begin(site: &Site, token: &str) -> Result<std::result::Resul
         Ok(created) => created,
         // A team, organization or run token.
         Err(ClientError::NotFound(_)) => {
-            return Ok(Err("This is not a user token. Sign in with your own token."));
+            return Ok(Err(Rejection::Shared));
         }
         Err(error) => return Err(error.into()),
     };
@@ -173,18 +206,6 @@ pub(crate) fn set_cookie(site: &Site, id: &str, secret: &str) -> Result<SetCooki
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn sign_in_prevents_open_redirects() {
-        for next in ["/app", "/app/acme/workspaces?q=a", "/application"] {
-            assert_eq!(safe_redirect(next), next);
-        }
-        for next in
-            ["", "//evil.example", "https://evil.example/app", "/app\\evil", "/app/sign-out", "/other"]
-        {
-            assert_eq!(safe_redirect(next), "/app", "{next}");
-        }
-    }
 
     #[test]
     fn session_is_parsed_from_cookie_header() {

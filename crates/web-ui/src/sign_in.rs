@@ -2,13 +2,15 @@
 
 use askama::Template;
 use axum::extract::{Form, Path, Query, State};
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{HeaderMap, header};
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
 use serde::Deserialize;
 
 use crate::frame::page;
+use crate::parts::query;
 use crate::problem::{Problem, Result};
-use crate::session::{Next, begin, safe_redirect};
+use crate::redirects::safe_redirect;
+use crate::session::{Next, Rejection, begin};
 use crate::{Site, assets};
 
 #[derive(Template)]
@@ -21,17 +23,19 @@ struct SignInPage {
     has_accounts: bool,
 }
 
-impl SignInPage {
-    fn new(site: &Site, next: String, refused: Option<&'static str>) -> Self {
-        Self { next, refused, has_accounts: site.provider().is_some() }
-    }
+#[derive(Deserialize)]
+pub(crate) struct SignInQuery {
+    #[serde(default)]
+    next: String,
+    refused: Option<Rejection>,
 }
 
-pub(crate) async fn form(
-    State(site): State<Site>,
-    Query(Next { next }): Query<Next>,
-) -> Result<Html<String>> {
-    page(&SignInPage::new(&site, safe_redirect(&next).to_owned(), None))
+pub(crate) async fn form(State(site): State<Site>, Query(query): Query<SignInQuery>) -> Result<Html<String>> {
+    page(&SignInPage {
+        next: safe_redirect(&query.next).to_owned(),
+        refused: query.refused.map(Rejection::words),
+        has_accounts: site.provider().is_some(),
+    })
 }
 
 #[derive(Deserialize)]
@@ -47,8 +51,8 @@ pub(crate) async fn submit(State(site): State<Site>, Form(given): Form<SignInFor
     match begin(&site, given.token.trim()).await? {
         Ok(cookie) => Ok((cookie, Redirect::to(&next)).into_response()),
         Err(refused) => {
-            let refused = SignInPage::new(&site, next, Some(refused));
-            Ok((StatusCode::UNPROCESSABLE_ENTITY, page(&refused)?).into_response())
+            let again = query([("next", &*next), ("refused", refused.name())]);
+            Ok(Redirect::to(&format!("/app/sign-in?{again}")).into_response())
         }
     }
 }
@@ -71,6 +75,6 @@ pub(crate) async fn sign_in_with_link(
     let token = site.redeem_sign_in_link(&code).ok_or_else(|| Problem::not_found(used))?;
     match begin(&site, &token).await? {
         Ok(cookie) => Ok((cookie, Redirect::to(safe_redirect(&next))).into_response()),
-        Err(refused) => Err(Problem::not_found(refused)),
+        Err(refused) => Err(Problem::not_found(refused.words())),
     }
 }

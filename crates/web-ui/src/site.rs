@@ -6,6 +6,7 @@ use client::{Client, ClientError};
 use futures::future::BoxFuture;
 use jiff::Timestamp;
 
+use crate::answers::Answers;
 use crate::codes::Codes;
 
 /// The web UI's shared state. Cloning is cheap.
@@ -84,6 +85,7 @@ struct Inner {
     /// The tokens behind outstanding sign-in links.
     sign_in_links: Codes<String>,
     consents: Codes<Consent>,
+    answers: Answers,
 }
 
 /// A user's approval of a `terraform login` request.
@@ -108,6 +110,7 @@ impl Site {
             client,
             sign_in_links: Codes::new(),
             consents: Codes::new(),
+            answers: Answers::default(),
         }))
     }
 
@@ -164,6 +167,10 @@ impl Site {
     /// Consumes a sign-in link's code, and returns its token.
     pub(crate) fn redeem_sign_in_link(&self, code: &str) -> Option<String> {
         self.0.sign_in_links.redeem(code, Timestamp::now())
+    }
+
+    pub(crate) fn answers(&self) -> &Answers {
+        &self.0.answers
     }
 
     pub(crate) fn consents(&self) -> &Codes<Consent> {

@@ -2,14 +2,16 @@
 
 use askama::Template;
 use axum::extract::{Form, Path, Query};
-use axum::http::{StatusCode, header};
+use axum::http::header;
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
 use client::{ClientError, LockedBy, StateDiff, StateHistoryEntry, StateOutput, StateVersion};
 use review::edits::Row;
 use serde::Deserialize;
 use wire::{StateChange, StateComparison};
 
+use crate::fields::Submitted;
 use crate::frame::{Layout, page};
+use crate::parts::{PageLinks, query};
 use crate::problem::{Problem, Result, unless_hidden};
 use crate::resource::{ResourceList, ResourceQuery};
 use crate::session::CurrentUser;
@@ -17,6 +19,7 @@ use crate::workspace_head::{ItemPath, WorkspaceHeader, WorkspacePath};
 
 /// The maximum number of differences on a page.
 const MAX_CHANGES: usize = 500;
+const VERSIONS_PER_PAGE: u32 = 20;
 
 #[derive(Template)]
 #[template(path = "state.html")]
@@ -25,6 +28,7 @@ struct StatePage {
     head: WorkspaceHeader,
     outputs: Vec<Output>,
     versions: Vec<StateHistoryEntry>,
+    version_pages: PageLinks,
     resources: Option<ResourceList>,
     query: ResourceQuery,
     /// The error, if the current state is unreadable.
@@ -61,16 +65,49 @@ pub(crate) fn unless_invalid<T>(
     Ok(unless_hidden(read)?.flatten())
 }
 
+impl StatePage {
+    fn is_current(&self, version: &StateHistoryEntry) -> bool {
+        self.head.workspace.current_state_id() == Some(&version.id)
+    }
+
+    /// What keeps this user from rolling back, although they have the permission.
+    fn obstacle_to_roll_back(&self) -> Option<String> {
+        match &self.head.workspace.locked_by {
+            Some(LockedBy::User(name)) if *name == self.frame.user => None,
+            Some(LockedBy::User(name) | LockedBy::Run(name)) => Some(format!("{name} holds the workspace")),
+            None => None,
+        }
+    }
+
+    fn may_roll_back(&self) -> bool {
+        let may = self.head.workspace.permissions;
+        may.can_create_state_versions && may.can_lock && self.backend.is_none() && !self.head.is_removed()
+    }
+}
+
+#[derive(Deserialize)]
+pub(crate) struct VersionsQuery {
+    /// The number of the page of state versions.
+    #[serde(default)]
+    versions: String,
+}
+
 pub(crate) async fn show(
     visitor: CurrentUser,
     Path(place): Path<WorkspacePath>,
-    Query(query): Query<ResourceQuery>,
+    Query(wanted): Query<ResourceQuery>,
+    Query(VersionsQuery { versions: number }): Query<VersionsQuery>,
 ) -> Result<Html<String>> {
     let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "state").await?;
     let mut invalid = None;
     let outputs = unless_invalid(client.current_outputs(&head.workspace.id).await, &mut invalid)?;
-    let versions = unless_hidden(client.state_history(&head.workspace.id).await)?;
-    let backend = head.backend().map(str::to_owned);
+    let versions = unless_hidden(
+        client.state_history(&head.workspace.id, number.parse().unwrap_or(1).max(1), VERSIONS_PER_PAGE).await,
+    )?;
+    let link =
+        |number: u32| format!("?{}#versions", query([("q", &*wanted.q), ("versions", &number.to_string())]));
+    let version_pages = versions.as_ref().map(|found| PageLinks::of(found, link)).unwrap_or_default();
+    let backend = head.workspace.backend().map(str::to_owned);
     let addresses = match backend {
         Some(_) => unless_hidden(client.known_addresses(&head.workspace.id).await)?,
         None => unless_invalid(client.current_addresses(&head.workspace.id).await, &mut invalid)?,
@@ -78,8 +115,9 @@ pub(crate) async fn show(
     page(&StatePage {
         backend,
         invalid,
-        resources: addresses.map(|addresses| ResourceList::of(addresses, &query)),
-        query,
+        resources: addresses.map(|addresses| ResourceList::of(addresses, &wanted)),
+        query: wanted,
+        version_pages,
         frame,
         head,
         is_hidden: outputs.is_none() && versions.as_ref().is_none_or(|versions| versions.items.is_empty()),
@@ -88,40 +126,29 @@ pub(crate) async fn show(
     })
 }
 
-#[derive(Deserialize)]
-pub(crate) struct RollbackForm {
-    /// The ID of the state version to restore.
-    #[serde(default)]
-    to: String,
-}
-
 /// Rolls back to a copy of an earlier state version, while holding the workspace lock.
 pub(crate) async fn roll_back(
     visitor: CurrentUser,
     Path(place): Path<WorkspacePath>,
-    Form(earlier): Form<RollbackForm>,
+    Form(submitted): Form<Submitted>,
 ) -> Result<Redirect> {
     let client = visitor.client.in_organization(&place.organization);
     let workspace = client.workspace(&place.workspace).await?;
     let is_held = workspace.locked_by == Some(LockedBy::User(visitor.name.clone()));
-    let work = async move {
-        if !is_held {
-            client.lock_workspace(&workspace.id, "rolling back the state").await?;
+    if !is_held {
+        client.lock_workspace(&workspace.id, "rolling back the state").await?;
+    }
+    let work = async {
+        if !submitted.has_shown(&client.workspace(&place.workspace).await?.current_state_id()) {
+            return Err(Problem::changed("The state has a newer version"));
         }
-        let rolled_back = client.roll_back_state(&workspace.id, &earlier.to).await;
-        if !is_held {
-            client.unlock_workspace(&workspace.id).await?;
-        }
-        rolled_back
+        Ok(client.roll_back_state(&workspace.id, &submitted.text("to")).await?)
     };
-    // Spawn the work, so that a client disconnect cannot leave the workspace locked.
-    let done = async_util::spawn(work).await;
-    done.map_err(|_| {
-        Problem::new(
-            StatusCode::INTERNAL_SERVER_ERROR,
-            "The operation was interrupted. Check whether the workspace is still locked.",
-        )
-    })??;
+    let rolled_back = work.await;
+    if !is_held {
+        client.unlock_workspace(&workspace.id).await?;
+    }
+    rolled_back?;
     Ok(Redirect::to(&format!("{}/state", place.address())))
 }
 

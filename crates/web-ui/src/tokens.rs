@@ -1,16 +1,16 @@
 //! The signed-in user's API tokens, and the table that lists anyone's.
 
 use askama::Template;
-use axum::extract::{Form, Path, Query};
-use axum::response::{Html, Redirect};
-use client::ClientError;
-use serde::Deserialize;
+use axum::extract::Form;
+use axum::response::{Html, Redirect, Response};
 use wire::{NewToken, TokenRevocation, TokenStatus};
 
+use crate::fields::Submitted;
 use crate::frame::{Layout, frame_of, page};
-use crate::parts::query;
+use crate::outcome::Outcome;
 use crate::problem::Result;
-use crate::session::{CurrentUser, safe_redirect};
+use crate::redirects::safe_redirect;
+use crate::session::CurrentUser;
 
 const PATH: &str = "/app/settings/tokens";
 
@@ -22,11 +22,6 @@ pub(crate) struct TokenTable {
 }
 
 impl TokenTable {
-    /// The address that revokes a token, and with `all`, treats it as stolen.
-    pub(crate) fn revocation(&self, token: &TokenStatus, all: bool) -> String {
-        format!("{PATH}/{}/delete?{}", token.id, query([("all", &*all.to_string()), ("next", &self.back)]))
-    }
-
     /// The tokens that were made with this one, in words.
     pub(crate) fn descendants(&self, token: &TokenStatus) -> Vec<String> {
         let named = |id: &String| match self.tokens.iter().find(|other| other.id == *id) {
@@ -42,50 +37,25 @@ impl TokenTable {
 struct TokensPage {
     frame: Layout,
     table: TokenTable,
-    /// A newly created token, which is shown only once.
-    made: Option<String>,
-}
-
-async fn render(visitor: &CurrentUser, created: Option<String>) -> Result<Html<String>> {
-    let table =
-        TokenTable { tokens: visitor.client.tokens_of_user(&visitor.name).await?, back: PATH.to_owned() };
-    page(&TokensPage { frame: frame_of(visitor, "tokens"), table, made: created })
 }
 
 pub(crate) async fn show(visitor: CurrentUser) -> Result<Html<String>> {
-    render(&visitor, None).await
+    let table =
+        TokenTable { tokens: visitor.client.tokens_of_user(&visitor.name).await?, back: PATH.to_owned() };
+    page(&TokensPage { frame: frame_of(&visitor, "tokens"), table })
 }
 
-#[derive(Deserialize)]
-pub(crate) struct TokenForm {
-    #[serde(default)]
-    description: String,
-}
-
-pub(crate) async fn create(visitor: CurrentUser, Form(new): Form<TokenForm>) -> Result<Html<String>> {
-    let description = Some(new.description.trim().to_owned()).filter(|description| !description.is_empty());
+pub(crate) async fn create(visitor: CurrentUser, Form(submitted): Form<Submitted>) -> Result<Response> {
+    let description = Some(submitted.text("description").trim().to_owned()).filter(|text| !text.is_empty());
     let description = Some(description.unwrap_or_else(|| "created in the web UI".to_owned()));
     let created =
         visitor.client.create_token(&visitor.id, NewToken { description, expired_at: None }).await?;
-    render(&visitor, created.attributes.token).await
+    Ok(Outcome { secret: created.attributes.token, ..Outcome::default() }.shown_at(PATH))
 }
 
-#[derive(Deserialize)]
-pub(crate) struct RevocationQuery {
-    #[serde(default)]
-    all: bool,
-    next: Option<String>,
-}
-
-pub(crate) async fn delete(
-    visitor: CurrentUser,
-    Path(id): Path<String>,
-    Query(RevocationQuery { all, next }): Query<RevocationQuery>,
-) -> Result<Redirect> {
-    match visitor.client.revoke_token(&id, &TokenRevocation { only: !all }).await {
-        Ok(_) | Err(ClientError::NotFound(_)) => {
-            Ok(Redirect::to(safe_redirect(next.as_deref().unwrap_or(PATH))))
-        }
-        Err(error) => Err(error.into()),
-    }
+/// A stolen token takes those with it that were made with it, also since the page was loaded: a thief could make one at any time.
+pub(crate) async fn revoke(visitor: CurrentUser, Form(submitted): Form<Submitted>) -> Result<Redirect> {
+    let revocation = TokenRevocation { only: !submitted.is_checked("stolen") };
+    visitor.client.revoke_token(&submitted.text("id"), &revocation).await?;
+    Ok(Redirect::to(safe_redirect(&submitted.text("next"))))
 }

@@ -1,12 +1,14 @@
 //! Shows what an undo would do, and queues it. A run is undone as a change of one run.
 
 use askama::Template;
-use axum::extract::Path;
-use axum::response::{Html, IntoResponse as _, Redirect, Response};
-use wire::Undo;
+use axum::extract::{Form, Path};
+use axum::response::{Html, Response};
+use wire::{Undo, UndoStep};
 
+use crate::fields::Submitted;
 use crate::frame::{Layout, page};
-use crate::problem::Result;
+use crate::outcome::{Notice, Outcome};
+use crate::problem::{Problem, Result};
 use crate::session::CurrentUser;
 
 #[derive(Template)]
@@ -16,8 +18,6 @@ struct UndoPage<'a> {
     organization: &'a str,
     id: &'a str,
     undo: Undo,
-    /// Whether the form was sent, and a part failed.
-    is_sent: bool,
 }
 
 impl UndoPage<'_> {
@@ -37,18 +37,25 @@ pub(crate) async fn preview_undo(
 ) -> Result<Html<String>> {
     let undo = visitor.client.in_organization(&organization).preview_undo(&id).await?;
     let frame = Layout::new(&visitor, &organization, "changes");
-    page(&UndoPage { frame, organization: &organization, id: &id, undo, is_sent: false })
+    page(&UndoPage { frame, organization: &organization, id: &id, undo })
 }
 
 pub(crate) async fn undo(
     visitor: CurrentUser,
     Path((organization, id)): Path<(String, String)>,
+    Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let undo = visitor.client.in_organization(&organization).undo(&id, None).await?;
-    if let Some(change) = undo.change.as_ref().filter(|_| undo.steps.iter().all(|step| step.error.is_none()))
-    {
-        return Ok(Redirect::to(&format!("/app/{organization}/changes/{change}")).into_response());
+    let client = visitor.client.in_organization(&organization);
+    if !submitted.has_shown(&client.preview_undo(&id).await?) {
+        return Err(Problem::changed("What this undo does has changed"));
     }
-    let frame = Layout::new(&visitor, &organization, "changes");
-    Ok(page(&UndoPage { frame, organization: &organization, id: &id, undo, is_sent: true })?.into_response())
+    let undo = client.undo(&id, None).await?;
+    let is_news = |step: &UndoStep| step.error.is_some() || step.queued_by.is_some();
+    let news = Undo { change: None, steps: undo.steps.into_iter().filter(is_news).collect() };
+    let notice = |(names, words): (Vec<String>, String)| {
+        Notice::bad(format!("{}: {words}", text::some_listed(&names, 20, "and")))
+    };
+    let page = undo.change.unwrap_or_else(|| format!("{id}/undo"));
+    Ok(Outcome::of(news.grouped().into_iter().map(notice).collect())
+        .shown_at(&format!("/app/{organization}/changes/{page}")))
 }

@@ -14,7 +14,6 @@ use crate::problem::{Result, unless_hidden};
 use crate::run_filter::RunQuery;
 use crate::session::CurrentUser;
 use crate::stages::{Phase, spans};
-use crate::start_form::StartForm;
 use crate::workspace_head::{WorkspaceHeader, WorkspacePath};
 
 /// The number of runs per page.
@@ -47,7 +46,6 @@ struct WorkspacePage {
     bars: Vec<Bar>,
     pages: PageLinks,
     query: RunQuery,
-    start: StartForm,
 }
 
 pub(crate) async fn show(
@@ -65,7 +63,7 @@ pub(crate) async fn show(
     queue.reverse();
     let bars = bars(&history, Timestamp::now());
     query.sort(&mut history);
-    page(&WorkspacePage { frame, head, queue, history, bars, pages, query, start: StartForm::default() })
+    page(&WorkspacePage { frame, head, queue, history, bars, pages, query })
 }
 
 /// The height of the chart, in pixels.
@@ -98,7 +96,7 @@ fn bars(history: &[Run], now: Timestamp) -> Vec<Bar> {
         let parts: Vec<_> = all.iter().map(|span| format!("{} {}", span.part.name(), span.took())).collect();
         Bar {
             run: run.id.clone(),
-            title: format!("{}: {}. {}", run.status_label(), run.title(), parts.join(", ")),
+            title: format!("{}: {}. {}", run.label(), run.title(), parts.join(", ")),
             tone: crate::parts::tone(run.tone()),
             x: index * 14,
             pieces,

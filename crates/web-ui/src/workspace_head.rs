@@ -3,7 +3,7 @@
 use client::{Client, LockedBy, Workspace};
 use lifecycle::access::{Action, needed_to_unlock};
 use serde::Deserialize;
-use wire::{BranchStatus, Interruption, Project, WorkspaceNotice, WorkspaceSource, WorkspaceStatus};
+use wire::{Project, WorkspaceSource};
 
 use crate::form::{defined_in, require};
 use crate::frame::Layout;
@@ -42,13 +42,6 @@ pub(crate) fn workspace_path(organization: &str, workspace: &str) -> String {
 pub(crate) struct WorkspaceHeader {
     pub(crate) address: String,
     pub(crate) workspace: Workspace,
-    /// Set if the workspace is blocked, or was removed but still has resources.
-    pub(crate) notice: Option<WorkspaceNotice>,
-    /// Set while pushes do not reach the workspace.
-    pub(crate) interruption: Option<Interruption>,
-    pub(crate) status: WorkspaceStatus,
-    /// Whether the workspace has applied its branch, if it watches one.
-    pub(crate) branch: Option<BranchStatus>,
     /// The active tab.
     pub(crate) tab: &'static str,
 }
@@ -60,22 +53,9 @@ impl WorkspaceHeader {
         tab: &'static str,
     ) -> Result<(Client, Layout, Self)> {
         let client = visitor.client.in_organization(&place.organization);
-        let workspace = client.workspace(&place.workspace).await?;
-        let (notices, interruptions, status, mut branches) = futures::try_join!(
-            client.workspace_notices(),
-            client.interruptions(),
-            client.workspace_status(&workspace.id),
-            client.branch_statuses(Some(&workspace.id))
-        )?;
-        let branch = branches.pop();
-        let notice = notices.into_iter().find(|notice| notice.id == workspace.id);
-        let interruption = interruptions.into_iter().find(|one| one.affects(&workspace.id));
+        let workspace = client.workspace_with_status(&place.workspace).await?;
         let frame = Layout::new(visitor, &place.organization, "workspaces");
-        Ok((
-            client,
-            frame,
-            Self { address: place.address(), workspace, notice, interruption, status, branch, tab },
-        ))
+        Ok((client, frame, Self { address: place.address(), workspace, tab }))
     }
 
     /// Whether the workspace was removed from the config file.
@@ -119,11 +99,6 @@ impl WorkspaceHeader {
     pub(crate) fn can_unlock(&self, user: &str) -> bool {
         self.workspace.permissions.can_unlock
             && self.locked_by().is_some_and(|holder| needed_to_unlock(holder, user) == Action::Lock)
-    }
-
-    /// The type of the configuration's own backend, if that stores the state.
-    pub(crate) fn backend(&self) -> Option<&str> {
-        self.workspace.signalbox.state_kept_by.as_deref().filter(|by| *by != "signalbox")
     }
 
     pub(crate) fn source(&self) -> String {

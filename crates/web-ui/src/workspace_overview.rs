@@ -2,16 +2,16 @@
 
 use askama::Template;
 use axum::extract::{Form, Path};
-use axum::http::StatusCode;
-use axum::response::{Html, IntoResponse as _, Redirect, Response};
-use client::{Client, ClientError, Run, RunFilter};
+use axum::response::{Html, Redirect};
+use client::{Client, ClientError, Run, RunFilter, RunSearch};
 use lifecycle::State;
-use wire::{Drift, DriftStatus, Governance, NextStep, StatusSummary};
+use wire::Governance;
 
+use crate::fields::Submitted;
 use crate::frame::{Layout, page};
 use crate::problem::{Result, unless_hidden};
 use crate::session::CurrentUser;
-use crate::start_form::StartForm;
+use crate::start_form;
 use crate::state::{Output, unless_invalid};
 use crate::workspace_head::{WorkspaceHeader, WorkspacePath};
 
@@ -25,24 +25,20 @@ struct OverviewPage {
     organization: String,
     head: WorkspaceHeader,
     /// The current run, if it is unfinished or has failed.
-    current: Option<(Run, NextStep)>,
+    current: Option<Run>,
     recent: Vec<Run>,
     applied: Option<Run>,
     /// `None` if there is no state, or the user may not read it.
     resources: Option<usize>,
     outputs: Vec<Output>,
     governance: Governance,
-    start: StartForm,
 }
 
 pub(crate) async fn show(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Html<String>> {
-    render(&visitor, &place, StartForm::default()).await
-}
-
-async fn render(visitor: &CurrentUser, place: &WorkspacePath, start: StartForm) -> Result<Html<String>> {
-    let (client, frame, head) = WorkspaceHeader::of(visitor, place, "").await?;
+    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "").await?;
     let id = &head.workspace.id;
-    let all = RunFilter { workspace_id: Some(id.clone()), ..RunFilter::default() };
+    let search = RunSearch { drift_checks: Some(false), ..RunSearch::default() };
+    let all = RunFilter { workspace_id: Some(id.clone()), statuses: Vec::new(), search };
     let applies =
         RunFilter { statuses: vec![lifecycle::wire::run_status(State::Applied).to_owned()], ..all.clone() };
     let (recent, mut applied, governance, resources) = futures::try_join!(
@@ -53,10 +49,7 @@ async fn render(visitor: &CurrentUser, place: &WorkspacePath, start: StartForm) 
     )?;
     let outputs = unless_invalid(client.current_outputs(id).await, &mut None)?;
     let current =
-        match head.workspace.current_run.as_deref().filter(|run| !run.is_final() || run.is_errored()) {
-            Some(run) => Some((run.clone(), client.next_step(&run.id).await?)),
-            None => None,
-        };
+        head.workspace.current_run.as_deref().filter(|run| !run.is_final() || run.is_errored()).cloned();
     page(&OverviewPage {
         frame,
         organization: place.organization.clone(),
@@ -67,13 +60,12 @@ async fn render(visitor: &CurrentUser, place: &WorkspacePath, start: StartForm) 
         resources,
         outputs: outputs.unwrap_or_default().into_iter().map(Output::from).collect(),
         governance,
-        start,
     })
 }
 
 async fn count_resources(client: &Client, head: &WorkspaceHeader) -> Result<Option<usize>, ClientError> {
     let id = &head.workspace.id;
-    let addresses = match head.backend() {
+    let addresses = match head.workspace.backend() {
         Some(_) => unless_hidden(client.known_addresses(id).await)?,
         None => unless_invalid(client.current_addresses(id).await, &mut None)?,
     };
@@ -81,16 +73,6 @@ async fn count_resources(client: &Client, head: &WorkspaceHeader) -> Result<Opti
 }
 
 impl OverviewPage {
-    /// The CSS class of the status.
-    const fn tone(&self) -> &'static str {
-        match self.head.status.summary {
-            StatusSummary::UpToDate => "good",
-            StatusSummary::Behind | StatusSummary::Flagged | StatusSummary::Drifted => "waits",
-            StatusSummary::PartlyApplied | StatusSummary::HookFailed | StatusSummary::Blocked => "bad",
-            StatusSummary::Destroyed | StatusSummary::Unknown => "",
-        }
-    }
-
     /// What an apply needs.
     fn consent(&self) -> String {
         let rules = self.governance.approval_rules.iter().map(|rule| rule.requirement());
@@ -106,34 +88,13 @@ impl OverviewPage {
     }
 }
 
-/// The CSS class and the words for a drift check's result.
-const fn drift(drift: &Drift) -> (&'static str, &'static str) {
-    match drift.status {
-        DriftStatus::Clean => ("good", "No drift"),
-        DriftStatus::Drifted => ("waits", "Drifted"),
-        DriftStatus::ChecksFailed => ("waits", "Checks failed"),
-        DriftStatus::Unknown => ("", "Drift unknown"),
-    }
-}
-
 pub(crate) async fn start(
     visitor: CurrentUser,
     Path(place): Path<WorkspacePath>,
-    Form(start): Form<StartForm>,
-) -> Result<Response> {
+    Form(submitted): Form<Submitted>,
+) -> Result<Redirect> {
     let client = visitor.client.in_organization(&place.organization);
     let workspace = client.workspace(&place.workspace).await?;
-    match client.create_run(&workspace.id, &start.run()).await {
-        Ok(run) => Ok(Redirect::to(&format!("{}/runs/{}", place.address(), run.id)).into_response()),
-        Err(error @ (ClientError::Invalid(_) | ClientError::Conflict(_) | ClientError::Server { .. })) => {
-            let start = StartForm { refusal: Some(error.to_string()), ..start };
-            let status = if matches!(error, ClientError::Conflict(_)) {
-                StatusCode::CONFLICT
-            } else {
-                StatusCode::UNPROCESSABLE_ENTITY
-            };
-            Ok((status, render(&visitor, &place, start).await?).into_response())
-        }
-        Err(error) => Err(error.into()),
-    }
+    let run = client.create_run(&workspace.id, &start_form::run(&submitted)).await?;
+    Ok(Redirect::to(&format!("{}/runs/{}", place.address(), run.id)))
 }

@@ -1,7 +1,5 @@
 //! The workspace list, which by default starts with those that need attention.
 
-use std::collections::HashMap;
-
 use askama::Template;
 use axum::extract::{Path, Query};
 use axum::response::Html;
@@ -106,8 +104,6 @@ struct WorkspacesPage {
     can_create: bool,
     pages: PageLinks,
     interruptions: Vec<wire::Interruption>,
-    /// By workspace ID.
-    statuses: HashMap<String, wire::WorkspaceStatus>,
     /// Whether there are no workspaces, regardless of filters.
     is_new: bool,
 }
@@ -227,12 +223,10 @@ pub(crate) async fn list(
     )?;
     let pages = PageLinks::of(&found, |page| wanted.address(&organization, &wanted.show, page));
     let Page { items: workspaces, .. } = found;
-    let statuses = client.statuses_of(&workspaces).await?;
     page(&WorkspacesPage {
         frame: Layout::new(&visitor, &organization, "workspaces"),
         choices: choices(&organization, &wanted, &counts),
         interruptions,
-        statuses: statuses.into_iter().map(|status| (status.workspace.clone(), status)).collect(),
         is_new: counts.total == 0,
         can_create: projects.iter().any(can_create_in),
         projects,

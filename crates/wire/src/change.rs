@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use crate::run::PlanCounts;
-use crate::{PullRequest, RunState};
+use crate::{PullRequest, Remedies, RunOverride, RunStanding, RunState, Tone};
 
 /// The trigger of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -89,6 +89,9 @@ pub struct StateCount {
     pub state: RunState,
     /// The display name. A state has several counts if some of its runs are, for example, `Confirmed, frozen`.
     pub name: String,
+    /// Its colour.
+    #[serde(default)]
+    pub tone: Tone,
     /// The number of runs.
     pub runs: u64,
 }
@@ -119,6 +122,9 @@ pub struct ChangeReview {
     pub edits: Option<Edits>,
     /// Whether every run has finished or needs user action, possibly on an earlier run or a lock.
     pub is_settled: bool,
+    /// Whether the caller can retry, cancel or undo its runs.
+    #[serde(default)]
+    pub remedies: Remedies,
 }
 
 impl ChangeReview {
@@ -181,11 +187,14 @@ pub struct ChangeRun {
     pub state: RunState,
     /// The state's display name.
     pub state_name: String,
+    /// Its status for display, and its next step.
+    #[serde(flatten)]
+    pub standing: RunStanding,
     /// When the run entered its current state.
     pub since: Timestamp,
     /// The plan's resource counts.
     pub counts: Option<PlanCounts>,
-    /// How many policies failed at each level, if any did.
+    /// The failed policies: their names if edits were requested, and otherwise how many failed at each level.
     pub policies: Option<String>,
     /// Whether an `after_apply` hook of the applied run failed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -206,40 +215,29 @@ pub struct ChangeRun {
     /// Every blocker and reason for confirmation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub wait_reasons: Vec<crate::WaitReason>,
-    /// Identifies the waiting plan and its warnings. A confirmation must send it back.
-    pub token: String,
+    /// The override of its failed policies, if the caller can make it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub policy_override: Option<RunOverride>,
+    /// For a drift check: the changed addresses that the workspace ignores, which its edits leave out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ignored: Vec<String>,
     /// Whether the caller can confirm the run now. False if it is confirmed already.
     pub can_confirm: bool,
     /// Whether the caller can discard the run now.
     pub can_discard: bool,
+    /// Whether the caller can stop the run now, by a cancel or a discard.
+    #[serde(default)]
+    pub can_cancel: bool,
+    /// Whether the caller may queue runs in its workspace.
+    #[serde(default)]
+    pub can_queue: bool,
 }
 
 impl ChangeRun {
-    /// The state's display name, which also shows a hold, missing approvals, or a confirmation that waits.
-    pub fn state_label(&self) -> &str {
-        crate::WaitReason::summary(&self.wait_reasons, &self.state_name)
-    }
-
-    /// The caller's next step, if the run waits.
-    pub fn next_step(&self) -> Option<&crate::NextStep> {
-        crate::WaitReason::next_step_of(&self.wait_reasons)
-    }
-
-    /// Like [`Self::state_label`], but a stage that waits for a slot or an agent is `Queued`.
-    pub fn status_label(&self) -> &str {
-        self.next_step().map_or(self.state_label(), |step| &step.status)
-    }
-
     /// One sentence about a run that waits for more than a confirmation.
     pub fn wait_sentence(&self) -> Option<String> {
-        let waits_for = self.waits_for.as_ref()?;
         // The run's remarks have the warnings.
-        Some(self.next_step().map_or_else(|| format!("Waiting for {waits_for}."), |step| step.with_notes()))
-    }
-
-    /// Whether the plan needs no further confirmation, and waits for something else.
-    pub fn is_confirmed(&self) -> bool {
-        self.wait_reasons.iter().any(|reason| reason.is_confirmed)
+        self.waits_for.as_ref().map(|_| self.standing.next_step.with_notes())
     }
 
     /// Whether the user must select this run explicitly.
@@ -256,7 +254,8 @@ impl ChangeRun {
     pub fn select(&self) -> SelectedRun {
         SelectedRun {
             id: self.id.clone(),
-            token: self.token.clone(),
+            token: self.standing.token.clone(),
+            applies: Some(self.standing.confirmation_applies),
             explicit: self.needs_explicit_selection(),
         }
     }
@@ -266,9 +265,9 @@ impl ChangeRun {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChangeDecision {
-    /// The selected runs, at most 100.
+    /// The selected runs, at most 5,000.
     pub runs: Vec<SelectedRun>,
-    /// A comment for each run's history.
+    /// A comment for each run's history. An override needs one, as its reason.
     pub comment: Option<String>,
 }
 
@@ -278,14 +277,17 @@ impl ChangeDecision {
 }
 
 /// A run to confirm or discard.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SelectedRun {
     /// The run's ID.
     pub id: String,
-    /// The run's `token` from the change review. Required to confirm.
+    /// To confirm: the run's `token` from the change review. To override: that of its `policy-override`.
     #[serde(default)]
     pub token: String,
+    /// The run's `confirmation-applies`. If it is given, the confirmation is refused once that has changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub applies: Option<bool>,
     /// Must be true to confirm a plan that is destructive or has warnings.
     #[serde(default)]
     pub explicit: bool,

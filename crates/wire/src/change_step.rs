@@ -7,7 +7,7 @@ use crate::{ChangeReview, ChangeRun, NextStep, Offer, Turn};
 impl ChangeRun {
     /// What the caller's confirmation would do, if the plan waits for it.
     pub fn offer_to_confirm(&self) -> Option<Offer> {
-        self.next_step()?.offer.filter(|offer| self.can_confirm && offer.confirms())
+        self.standing.next_step.offer.filter(|offer| self.can_confirm && offer.confirms())
     }
 
     /// Whether the run is unfinished, or a later run could still apply its code unattended.
@@ -40,10 +40,21 @@ impl ChangeReview {
     /// The most urgent next step among the runs, for the whole change. `None` if all have ended without a failure.
     pub fn next_step(&self) -> Option<NextStep> {
         self.own_step()
+            .or_else(|| self.override_step())
             .or_else(|| self.undone_step())
             .or_else(|| self.failure_step())
             .or_else(|| self.waiting_step())
             .or_else(|| self.working_step())
+    }
+
+    fn unfinished(&self) -> impl Iterator<Item = &ChangeRun> {
+        self.runs.iter().filter(|run| run.state.known().is_none_or(|state| !state.is_final()))
+    }
+
+    fn override_step(&self) -> Option<NextStep> {
+        let plans = self.runs.iter().filter(|run| run.policy_override.is_some()).count();
+        let sentence = format!("A policy failed in {}. You can override it.", text::count(plans, "plan"));
+        (plans > 0).then(|| NextStep { offer: Some(Offer::OverridePolicies), ..step(Turn::You, sentence) })
     }
 
     fn undone_step(&self) -> Option<NextStep> {
@@ -70,7 +81,7 @@ impl ChangeReview {
         step.offer = Some(offer);
         // This names a freeze that delays the applies.
         let delayed =
-            own.iter().filter(|one| !applies(one)).find_map(|(run, _)| run.next_step()?.notes.last());
+            own.iter().filter(|one| !applies(one)).find_map(|(run, _)| run.standing.next_step.notes.last());
         step.notes.extend(delayed.cloned());
         step.notes.extend(match own.iter().filter(|(run, _)| run.needs_explicit_selection()).count() {
             0 => None,
@@ -90,8 +101,7 @@ impl ChangeReview {
     fn failure_step(&self) -> Option<NextStep> {
         let failed =
             Vec::from_iter(self.runs.iter().filter(|run| run.has_failed()).map(|run| run.workspace.clone()));
-        let held =
-            self.runs.iter().filter(|run| run.wait_reasons.iter().any(crate::WaitReason::is_hold)).count();
+        let held = self.runs.iter().filter(|run| run.standing.label == lifecycle::catalog::HELD).count();
         let mut step = match &failed[..] {
             [] => return None,
             [one] => step(Turn::Problem, format!("The run in {one} failed.")),
@@ -103,7 +113,7 @@ impl ChangeReview {
 
     /// The step of the first run that needs a person, with the workspaces that have the same.
     fn waiting_step(&self) -> Option<NextStep> {
-        let steps = || self.runs.iter().filter_map(|run| Some((run, run.next_step()?)));
+        let steps = || self.unfinished().map(|run| (run, &run.standing.next_step));
         let is_stopped = |step: &NextStep| step.turn != Turn::Daemon;
         let (_, first) = steps().filter(|(_, step)| is_stopped(step)).min_by_key(|(_, step)| step.turn)?;
         let same =
@@ -117,25 +127,11 @@ impl ChangeReview {
     }
 
     fn working_step(&self) -> Option<NextStep> {
-        let open = self.runs.iter().filter(|run| run.state.known().is_none_or(|state| !state.is_final()));
-        let open = Vec::from_iter(open);
+        let open = Vec::from_iter(self.unfinished());
         let first = open.first()?;
         let progress =
             format!("{} of {} finished.", self.runs.len() - open.len(), text::count(self.runs.len(), "run"));
-        // A run in this state has no wait reason if auto-apply is on.
-        let turn = if open.iter().any(|run| run.state.known() == Some(State::PolicyOverride)) {
-            Turn::Others
-        } else {
-            Turn::Daemon
-        };
-        let mut step = step(
-            turn,
-            if turn == Turn::Others {
-                "A policy failed, and needs an override.".to_owned()
-            } else {
-                progress
-            },
-        );
+        let mut step = step(Turn::Daemon, progress);
         step.notes.extend(first.wait_sentence().map(|sentence| format!("{}: {sentence}", first.workspace)));
         Some(step)
     }

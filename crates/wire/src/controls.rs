@@ -14,6 +14,19 @@ pub struct NewConfirmation {
     /// The reason for overriding the current freezes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub override_freeze: Option<String>,
+    /// What the user was shown. The confirmation is refused if that is no longer so.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shown: Option<ShownPlan>,
+}
+
+/// A waiting plan, as a user saw it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ShownPlan {
+    /// The run's `token`.
+    pub token: String,
+    /// Its `confirmation-applies`.
+    pub applies: bool,
 }
 
 /// The confirmations of a plan.

@@ -61,6 +61,7 @@ mod run;
 mod run_event;
 mod run_task;
 mod run_trigger;
+mod run_view;
 #[doc(hidden)]
 pub mod samples;
 mod search;
@@ -100,7 +101,9 @@ pub use access::{
 };
 pub use agent::{Agent, AgentAttributes, AgentPoolStatus, AgentStatus};
 pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings};
-pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus};
+pub use assessment::{
+    Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus, WorkspaceDrift,
+};
 pub use audit::{
     AuditEntry, AuditLine, AuditPhrase, AuditPhraseKind, AuditResource, AuditSentence, AuditSentences,
     AuditTopic,
@@ -119,14 +122,14 @@ pub use configuration_version::{
     ConfigurationVersion, ConfigurationVersionAttributes, ConfigurationVersionRelationships,
     IngressAttributes, IngressAttributesAttributes, NewConfigurationVersion,
 };
-pub use controls::{EndedFreeze, Freeze, NewConfirmation, NewFreeze, RuleStatus, RunApprovals};
+pub use controls::{EndedFreeze, Freeze, NewConfirmation, NewFreeze, RuleStatus, RunApprovals, ShownPlan};
 pub use discovery::{LOGIN, LoginService, Service};
 pub use document::{Document, Included, Many, One, Primary};
 pub use effective::{EffectiveVariable, EffectiveVariables, FileSetting, FileSettings};
 pub use error::{ErrorEntry, ErrorSource, Errors};
 pub use governance::{ApprovalRule, Governance, PermittedUsers};
 pub use identity::{IdentityKey, KeyRotation};
-pub use lifecycle::next_step::{NextStep, Offer, Turn};
+pub use lifecycle::next_step::{NextStep, Offer, Tone, Turn};
 pub use lifecycle::state_edit::StateEdit;
 pub use limits::WorkspaceLimits;
 pub use module::{AvailableVersions, ModuleVersion, RegistryModule};
@@ -169,8 +172,8 @@ pub use recovery::{Remedies, RetryResult, Undo, UndoRequest, UndoStep};
 pub use reserved_tag_key::{ReservedTagKey, ReservedTagKeyAttributes, ReservedTagKeySettings};
 pub use resource::{Attributes, Identifier, Links, NoRelationships, Relationship, Relationships, Resource};
 pub use run::{
-    PlanWarning, Run, RunActions, RunAttributes, RunExtension, RunPermissions, RunRelationships, RunState,
-    ShownVariable, WaitReason,
+    Run, RunActions, RunAttributes, RunExtension, RunPermissions, RunRelationships, RunState, ShownVariable,
+    WaitReason,
 };
 pub use run_event::{
     CommentAttributes, CommentResource, RunEvent, RunEventAttributes, RunEventRelationships,
@@ -181,6 +184,7 @@ pub use run_task::{
     WorkspaceTask, WorkspaceTaskAttributes, WorkspaceTaskRelationships, WorkspaceTaskSettings,
 };
 pub use run_trigger::{RunTrigger, RunTriggerAttributes, RunTriggerRelationships};
+pub use run_view::{Moment, RunDetails, RunStanding, RunView, Succession, Successor};
 pub use search::{SearchMatch, SearchResult};
 pub use settings::{OrganizationSettings, OverwritePatch, WorkspaceSettings};
 pub use ssh_key::{SshKey, SshKeyAttributes, SshKeyChoice, SshKeySettings};
@@ -218,4 +222,4 @@ pub use workspace::{
     WorkspaceAttributes, WorkspaceCounts, WorkspaceExtension, WorkspaceMeasures, WorkspacePermissions,
     WorkspaceRelationships, WorkspaceSource,
 };
-pub use workspace_status::{StatusSummary, WorkspaceFlag, WorkspaceStatus};
+pub use workspace_status::{StatusSummary, WorkspaceConditions, WorkspaceFlag, WorkspaceStatus};

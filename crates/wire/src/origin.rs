@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 pub struct RunOrigin {
     /// What queued the run, such as `Push to main`.
     pub cause: String,
+    /// The ID of the earlier run that it replaces, retries or undoes.
+    pub follows: Option<String>,
     /// The commit's hash.
     pub commit: Option<String>,
     /// The first line of the commit's message.

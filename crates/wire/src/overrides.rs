@@ -11,6 +11,9 @@ pub struct NewOverride {
     pub codes: Vec<String>,
     /// The reason, for the run's timeline and the audit log.
     pub reason: String,
+    /// The `token` of each override that the user was shown. An override whose effect has changed since is refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shown: Option<Vec<String>>,
 }
 
 /// An obstacle of a run that can be overridden.
@@ -30,6 +33,10 @@ pub struct RunOverride {
     pub ships: bool,
     /// Whether it also confirms the plan, with its warnings.
     pub confirms: bool,
+    /// Whether it starts the apply.
+    pub applies: bool,
+    /// Identifies its effect.
+    pub token: String,
     /// The runs that it discards or cancels, oldest first.
     pub discards: Vec<EarlierRun>,
 }

@@ -46,7 +46,7 @@ pub struct OverviewList {
 pub struct OverviewItem {
     /// Who acts next.
     pub turn: Turn,
-    /// A word or two, such as `Needs Approval`, `Queued` or `Drift`.
+    /// A word or two, such as `Needs Approval`, `Queued` or `Drifted`.
     pub status: String,
     /// The first line of the runs' message, or what is wrong.
     pub title: String,
@@ -66,6 +66,8 @@ pub struct OverviewItem {
     pub counts: Option<PlanCounts>,
     /// Since when it has been so.
     pub since: Option<Timestamp>,
+    /// Whether it is the result of drift checks.
+    pub is_drift: bool,
     /// For a change in progress, how many of its runs are no longer pending or running.
     pub runs_done: u64,
     /// For a change in progress, the number of all its runs.

@@ -3,15 +3,12 @@
 use std::borrow::Cow;
 
 use jiff::Timestamp;
-use lifecycle::catalog::{self, Description};
-use lifecycle::confirmation::Reason;
 use lifecycle::next_step::NextStep;
-use lifecycle::readiness::Readiness;
 use lifecycle::{PlanOptions, State, wire as status};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::{Attributes, NullIfEmpty, Relationship, Relationships, Resource, Text, Timestamps};
+use crate::{Attributes, NullIfEmpty, Relationship, Relationships, Resource, RunStanding, Text, Timestamps};
 
 /// A run.
 pub type Run = Resource<RunAttributes>;
@@ -138,6 +135,9 @@ pub struct RunExtension {
     pub state_name: Text,
     /// Whether the run has finished.
     pub is_final: bool,
+    /// Its status for display, and its next step.
+    #[serde(flatten)]
+    pub standing: RunStanding,
     /// The run's first blocker or unexpected reason for confirmation, phrased to follow "waiting for".
     pub waits_for: Option<String>,
     /// Every blocker and reason for confirmation.
@@ -234,82 +234,9 @@ pub struct WaitReason {
     pub remedy: String,
     /// Who can end the wait: `daemon`, `user` or `operator`.
     pub cleared_by: String,
-    /// Set if the reason is a warning about the plan, which a confirmation accepts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub warning: Option<PlanWarning>,
-    /// Whether the plan needs no further confirmation. All reasons of a run agree.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_confirmed: bool,
-    /// What to display in place of the state's name, such as `Confirmed, frozen`. All reasons of a run agree.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub state_label: Option<String>,
-    /// The caller's next step. Only a run's first reason has it, and it names no users who merely have a permission.
+    /// The run's `next-step`. Only its first reason has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_step: Option<Box<NextStep>>,
-}
-
-/// A warning about a plan.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct PlanWarning {
-    /// The warning, phrased to follow "because".
-    pub text: String,
-    /// Identifies the warning. A new key needs a new confirmation.
-    pub key: String,
-}
-
-impl WaitReason {
-    /// Lists the reasons of a run in this state and workspace. `key` identifies a warning.
-    pub fn all(
-        readiness: &Readiness,
-        state: State,
-        run: &str,
-        workspace: &str,
-        key: impl Fn(&Reason) -> String,
-    ) -> Vec<Self> {
-        let state_label = Some(readiness.label(state)).filter(|label| *label != state.name());
-        let reason = |(description, message, remedy): (Description, String, String)| Self {
-            warning: readiness
-                .warnings()
-                .filter(|one| one.kind().description() == description)
-                .map(|one| PlanWarning { text: one.to_string(), key: key(one) })
-                .find(|one| message.ends_with(&one.text)),
-            code: description.code.to_owned(),
-            message,
-            remedy,
-            cleared_by: description.cleared_by.as_str().to_owned(),
-            is_confirmed: readiness.is_confirmed,
-            state_label: state_label.map(str::to_owned),
-            next_step: None,
-        };
-        readiness.all(run, workspace).map(reason).collect()
-    }
-
-    /// The next step that a run's reasons carry.
-    pub fn next_step_of(reasons: &[Self]) -> Option<&NextStep> {
-        reasons.first()?.next_step.as_deref()
-    }
-
-    /// Words a run's next step for a list, with its first warning or note. `waits_for` stands in if the reasons carry no step.
-    pub fn sentence(reasons: &[Self], waits_for: &str) -> String {
-        let Some(step) = Self::next_step_of(reasons) else { return format!("Waiting for {waits_for}.") };
-        let detail = step.warnings.iter().chain(&step.notes).next();
-        detail.map_or_else(|| step.sentence.clone(), |detail| format!("{} {detail}", step.sentence))
-    }
-
-    /// Whether it is a failure in another workspace, which holds the run.
-    pub fn is_hold(&self) -> bool {
-        catalog::is_hold(&self.code)
-    }
-
-    /// The display name of a run's state, which also shows a hold among its reasons.
-    pub fn label<'a>(reasons: &[Self], state_name: &'a str) -> &'a str {
-        if reasons.iter().any(Self::is_hold) { catalog::HELD } else { state_name }
-    }
-
-    /// Like [`Self::label`], but also shows missing approvals, and a confirmation that waits.
-    pub fn summary<'a>(reasons: &'a [Self], state_name: &'a str) -> &'a str {
-        Self::label(reasons, reasons.iter().find_map(|one| one.state_label.as_deref()).unwrap_or(state_name))
-    }
 }
 
 /// The state of a run.

@@ -3,12 +3,15 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use lifecycle::access::WorkspacePermissionSet;
+use lifecycle::next_step::{Audience, NextStep, Situation};
+use lifecycle::readiness::Readiness;
 use lifecycle::{State, wire as status};
 
 use crate::{
     ApplyAttributes, Document, Included, NullIfEmpty, One, PlanAttributes, Relationship, Run, RunActions,
-    RunAttributes, RunExtension, RunPermissions, RunRelationships, RunState, SettingOverwrites, User,
-    UserAttributes, Workspace, WorkspaceActions, WorkspaceAttributes, WorkspaceExtension,
+    RunAttributes, RunExtension, RunPermissions, RunRelationships, RunStanding, RunState, SettingOverwrites,
+    Tone, User, UserAttributes, Workspace, WorkspaceActions, WorkspaceAttributes, WorkspaceExtension,
     WorkspacePermissions,
 };
 
@@ -45,6 +48,21 @@ pub fn enter(run: &mut RunAttributes, state: State) {
     run.signalbox.state = RunState::Known(state);
     run.signalbox.state_name = state.name().into();
     run.signalbox.is_final = state.is_final();
+    run.signalbox.standing = standing(state, run.permissions.can_apply);
+}
+
+/// Where a run in `state` stands if nothing blocks it, for an owner or a reader.
+pub fn standing(state: State, is_owner: bool) -> RunStanding {
+    let readiness = Readiness::default();
+    let access = if is_owner { WorkspacePermissionSet::OWNER } else { WorkspacePermissionSet::READ };
+    let audience = Audience { name: "operator", access, permitted: &|_| Vec::new() };
+    let next_step = NextStep::of(state, Situation::of(state, &readiness), &readiness, audience);
+    RunStanding {
+        label: next_step.status.clone(),
+        tone: Tone::of_state(state),
+        next_step,
+        ..RunStanding::default()
+    }
 }
 
 /// Grants or denies all run permissions, except comment and force-execute, which are always denied.
@@ -101,6 +119,7 @@ fn attributes() -> RunAttributes {
             state: RunState::Known(State::Pending),
             state_name: "Pending".into(),
             is_final: false,
+            standing: RunStanding::default(),
             waits_for: None,
             wait_reasons: Vec::new(),
             newer_commit: None,
@@ -167,6 +186,8 @@ pub fn workspace(name: &str) -> Workspace {
         commands: crate::CommandSettings::default(),
         signalbox: WorkspaceExtension {
             drift: None,
+            status: None,
+            conditions: None,
             state_kept_by: None,
             state_location: None,
             source: None,

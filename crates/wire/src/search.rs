@@ -21,6 +21,9 @@ pub struct SearchMatch {
     pub workspace: String,
     /// The first matches: lines that start with `engine`, `provider` or `module`, and then resource addresses.
     pub matches: Vec<String>,
+    /// The index of the first resource address among them.
+    #[serde(default)]
+    pub first_resource: usize,
     /// The total number of matches.
     pub count: usize,
 }

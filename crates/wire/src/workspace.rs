@@ -236,6 +236,12 @@ pub struct WorkspaceExtension {
     /// The drift status, if drift detection is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drift: Option<crate::Drift>,
+    /// Whether it is up to date, or why not. Present with `include=signalbox_status`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status: Option<Box<crate::WorkspaceStatus>>,
+    /// The details behind that status, which come with it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub conditions: Option<Box<crate::WorkspaceConditions>>,
 }
 
 /// The newest flag of a workspace that would otherwise auto-apply.

@@ -5,6 +5,8 @@ pub use lifecycle::status::Summary as StatusSummary;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::{AutoApplyPause, BranchStatus, Interruption, Tone, WorkspaceNotice};
+
 /// Whether a workspace is up to date, or why not.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
@@ -24,6 +26,32 @@ pub struct WorkspaceStatus {
     pub labels: Vec<String>,
     /// Its flags, newest first. While it has any, its plans wait for a person.
     pub flags: Vec<WorkspaceFlag>,
+}
+
+impl WorkspaceStatus {
+    /// The colour of its summary.
+    pub const fn tone(&self) -> Tone {
+        match self.summary {
+            StatusSummary::UpToDate => Tone::Good,
+            StatusSummary::Behind | StatusSummary::Flagged | StatusSummary::Drifted => Tone::Waits,
+            StatusSummary::PartlyApplied | StatusSummary::HookFailed | StatusSummary::Blocked => Tone::Bad,
+            StatusSummary::Destroyed | StatusSummary::Unknown => Tone::Plain,
+        }
+    }
+}
+
+/// The details behind a workspace's status.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "kebab-case")]
+pub struct WorkspaceConditions {
+    /// Set if its block of the config file has a conflict, or was removed while it has resources.
+    pub conflict: Option<WorkspaceNotice>,
+    /// Set while its pushes or statuses are interrupted. This lists no other workspace.
+    pub interruption: Option<Interruption>,
+    /// Set while a flag pauses its auto-apply.
+    pub pause: Option<AutoApplyPause>,
+    /// Whether it is behind its branch, if it watches one.
+    pub branch: Option<BranchStatus>,
 }
 
 /// Something unusual that has happened in a workspace, and that no plan has settled.

@@ -18,6 +18,7 @@ use crate::document::{configuration_version, policy_check, run, run_task, stage,
 use crate::jsonapi::{Include, Result};
 use crate::org_queue::OrgQueue;
 use crate::reader::Reader;
+use crate::standing::{Detail, Examined};
 
 /// The valid includes for runs. Those for unsupported features return nothing; Terraform 1.16 fails if the last one is
 /// rejected.
@@ -55,7 +56,9 @@ impl PrefixedInclude<'_> {
 pub(super) struct RunContext {
     variables: HashMap<RunId, Vec<lifecycle::RunVariable>>,
     queue: Arc<OrgQueue>,
-    workflows: HashMap<RunId, run::Workflow>,
+    examined: HashMap<RunId, Examined>,
+    /// Only the document of a single run says whether its failure can be waived.
+    waivable: Option<RunId>,
     /// Loaded only for documents that list events instead of linking to them.
     events: HashMap<RunId, Vec<RunEventId>>,
     states: HashMap<RunId, Vec<StateVersionId>>,
@@ -71,11 +74,22 @@ impl Reader {
         workspace: &Workspace,
         include: &Include,
     ) -> Result<One<RunAttributes>> {
+        self.document_of_examined(run, workspace, self.examine_one(run, workspace).await?, include).await
+    }
+
+    /// Like [`Self::run_document`], for a caller that also uses what the run waits for.
+    pub(crate) async fn document_of_examined(
+        &self,
+        run: &Run,
+        workspace: &Workspace,
+        examined: Examined,
+        include: &Include,
+    ) -> Result<One<RunAttributes>> {
         let wanted = PrefixedInclude { include, prefix: "" };
         let history = self.history(run).await?;
-        let mut context = self.load_run_context(&[(run, workspace)], wanted, false).await?;
+        let mut context = self.load_context_of(&[(run, workspace)], vec![examined], wanted, false).await?;
         context.events.insert(run.id, history.events.clone());
-        context.workflows.entry(run.id).or_default().is_waivable = self.api.engine().is_waivable(run).await?;
+        context.waivable = self.api.engine().is_waivable(run).await?.then_some(run.id);
         let mut included = Included::default();
         self.include_run(run, workspace, wanted, &context, &mut included);
         let mut document = self.run_with(run, workspace, &context);
@@ -189,6 +203,16 @@ impl Reader {
         wanted: PrefixedInclude<'_>,
         with_events: bool,
     ) -> Result<RunContext> {
+        self.load_context_of(runs, self.examine(runs, Detail::Brief).await?, wanted, with_events).await
+    }
+
+    async fn load_context_of(
+        &self,
+        runs: &[(&Run, &Workspace)],
+        examined: Vec<Examined>,
+        wanted: PrefixedInclude<'_>,
+        with_events: bool,
+    ) -> Result<RunContext> {
         let store = self.api.store();
         let all: Vec<_> = runs.iter().map(|(run, _)| *run).collect();
         let ids: Vec<_> = all.iter().map(|run| run.id).collect();
@@ -202,13 +226,7 @@ impl Reader {
                 Err(error) => tracing::error!(%error, run = %run.id, "cannot read the run's variables"),
             }
         }
-        for (run, readiness) in
-            all.iter().zip(self.api.engine().readiness(self.user.principal(), runs).await?)
-        {
-            let override_status = self.api.engine().pull_request_override(run).await?;
-            let is_overridable = override_status == Some(engine::PullRequestOverride::Possible);
-            context.workflows.insert(run.id, run::Workflow { readiness, is_overridable, is_waivable: false });
-        }
+        context.examined = ids.iter().copied().zip(examined).collect();
         if wanted.has("apply") {
             context.states = store.state_version_ids(&ids).await?;
         }
@@ -230,6 +248,7 @@ impl Reader {
     }
 
     pub(super) fn run_with(&self, run: &Run, workspace: &Workspace, context: &RunContext) -> wire::Run {
+        let unexamined = Examined::default();
         let view = run::View {
             access: self.user.access(workspace),
             reader: &self.user.name,
@@ -240,7 +259,8 @@ impl Reader {
             now: Timestamp::now(),
             policies: self.user.policies(workspace),
             position: if run::waits(run.state) { context.queue.position(run.id) } else { 0 },
-            workflow: context.workflows.get(&run.id).cloned().unwrap_or_default(),
+            examined: context.examined.get(&run.id).unwrap_or(&unexamined),
+            is_waivable: context.waivable == Some(run.id),
             events: context.events.get(&run.id).map(Vec::as_slice),
             plain_variables: context.variables.get(&run.id).map_or(&[][..], Vec::as_slice),
         };

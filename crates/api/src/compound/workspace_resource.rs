@@ -16,7 +16,7 @@ pub(super) struct WorkspaceContext {
     pub(super) current: HashMap<WorkspaceId, Run>,
     /// The current uploaded version or, for a workspace with a source, the version that its current run fetched.
     pub(super) configurations: HashMap<WorkspaceId, lifecycle::id::ConfigurationVersionId>,
-    settings: HashMap<WorkspaceId, PublicSettings>,
+    pub(super) settings: HashMap<WorkspaceId, PublicSettings>,
     tags: HashMap<String, BTreeMap<String, String>>,
     pub(super) assessments: HashMap<WorkspaceId, watcher::Assessment>,
 }

@@ -13,20 +13,26 @@ use wire::{
 
 use super::runs::{PrefixedInclude, include_configuration_version};
 use super::workspace_resource::WorkspaceContext;
+use crate::conditions::{self, Conditions};
 use crate::document::{assessment, measures, state_version, user, variable, workspace};
 use crate::effective_tags::effective;
 use crate::jsonapi::{Include, Result};
 use crate::reader::Reader;
 
-/// Identifiers of included resources, to be added to each workspace's relationships.
+/// What the includes add to each workspace's own resource.
 #[derive(Default)]
-struct IncludedIds {
+struct Additions {
     outputs: HashMap<WorkspaceId, Vec<Identifier>>,
     tags: HashMap<WorkspaceId, Vec<Identifier>>,
+    conditions: Conditions,
 }
 
-impl IncludedIds {
+impl Additions {
     fn link_from(&mut self, workspace: WorkspaceId, document: &mut wire::Workspace) {
+        if let Some((status, conditions)) = self.conditions.remove(&workspace) {
+            document.attributes.signalbox.status = Some(Box::new(status));
+            document.attributes.signalbox.conditions = Some(Box::new(conditions));
+        }
         let relationships = &mut document.relationships;
         if let Some(outputs) = self.outputs.remove(&workspace) {
             let path = format!("/api/v2/workspaces/{workspace}/current-state-version-outputs");
@@ -110,8 +116,8 @@ impl Reader {
         workspaces: &[&Workspace],
         include: &Include,
         context: &WorkspaceContext,
-    ) -> Result<(Included, IncludedIds)> {
-        let (mut included, mut along) = (Included::default(), IncludedIds::default());
+    ) -> Result<(Included, Additions)> {
+        let (mut included, mut along) = (Included::default(), Additions::default());
         let store = self.api.store();
         let current = |workspace: &Workspace| context.current.get(&workspace.id);
         let locker = |workspace: &Workspace| {
@@ -184,6 +190,9 @@ impl Reader {
                     included.add(&self.state_version_resource(state, Some(&names)));
                 }
             }
+        }
+        if include.has(conditions::INCLUDE) {
+            along.conditions = Box::pin(self.conditions(workspaces, &context.settings)).await?;
         }
         if include.has("effective_tag_bindings") {
             for workspace in workspaces {

@@ -169,6 +169,8 @@ pub(crate) fn soft_failed_run() -> Run {
 const EVENTS: [[u8; 16]; 2] = [[8; 16], [9; 16]];
 
 pub(crate) fn view() -> View<'static> {
+    static EXAMINED: std::sync::LazyLock<crate::standing::Examined> =
+        std::sync::LazyLock::new(Default::default);
     static IDS: std::sync::LazyLock<[RunEventId; 2]> =
         std::sync::LazyLock::new(|| EVENTS.map(RunEventId::from_entropy));
     View {
@@ -180,7 +182,8 @@ pub(crate) fn view() -> View<'static> {
         policies: false,
         position: 0,
         workspace: "network-prod",
-        workflow: Default::default(),
+        examined: &EXAMINED,
+        is_waivable: false,
         events: Some(&*IDS),
     }
 }

@@ -7,7 +7,6 @@ pub(crate) mod assessment;
 pub(crate) mod commit;
 pub(crate) mod configuration_version;
 pub(crate) mod measures;
-pub(crate) mod next_step;
 mod notes;
 pub(crate) mod organization;
 pub(crate) mod policy;

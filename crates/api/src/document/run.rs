@@ -3,9 +3,7 @@
 use jiff::Timestamp;
 use lifecycle::PlanOptions;
 use lifecycle::access::{Action, WorkspacePermissionSet};
-use lifecycle::confirmation::Reason;
 use lifecycle::id::RunEventId;
-use lifecycle::readiness::Readiness;
 use lifecycle::{Consent, RunVariable, State, wire as status};
 use store::{Cancel, Run};
 use wire::{
@@ -14,7 +12,8 @@ use wire::{
     RunPermissions, RunRelationships, RunState, ShownVariable, StateVersionAttributes, WorkspaceAttributes,
 };
 
-use super::{next_step, policy_check, user};
+use super::{policy_check, user};
+use crate::standing::Examined;
 
 /// The context needed to render a run.
 #[derive(Debug, Clone)]
@@ -34,17 +33,11 @@ pub(crate) struct View<'a> {
     pub(crate) policies: bool,
     /// The position in the organization's queue.
     pub(crate) position: usize,
-    pub(crate) workflow: Workflow,
+    pub(crate) examined: &'a Examined,
+    /// Whether it is a pull request's plan, whose failure can be waived.
+    pub(crate) is_waivable: bool,
     /// The run's event IDs. Lists omit them and provide a link.
     pub(crate) events: Option<&'a [RunEventId]>,
-}
-
-/// How a run relates to other runs and commits.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Workflow {
-    pub(crate) readiness: Readiness,
-    pub(crate) is_overridable: bool,
-    pub(crate) is_waivable: bool,
 }
 
 /// The document of a run.
@@ -90,7 +83,8 @@ fn cancel(run: &Run) -> Option<&Cancel> {
 }
 
 fn attributes(run: &Run, view: &View) -> RunAttributes {
-    let (cancel, readiness) = (cancel(run), &view.workflow.readiness);
+    let cancel = cancel(run);
+    let readiness = &view.examined.readiness;
     let cool_off_over = cancel.is_some_and(|cancel| cancel.force_available_at <= view.now);
     let actions = status::actions(run.state, cool_off_over);
     let is_own = view.reader == run.created_by;
@@ -166,42 +160,22 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             state: RunState::Known(run.state),
             state_name: run.state.name().into(),
             is_final: run.state.is_final(),
+            standing: view.examined.standing(run, view.reader),
             waits_for: readiness.waits_for(),
-            wait_reasons: wait_reasons(run, view.workspace, readiness, view.reader, view.access),
+            wait_reasons: view.examined.wait_reasons(run, view.workspace),
             error: run.error.clone(),
             exclude_addrs: run.options.exclude_addrs.clone(),
             commit: super::commit::of_run(run),
             newer_commit: readiness.newer_commit.clone(),
             is_releasable: readiness.is_releasable(),
-            is_overridable: view.workflow.is_overridable,
-            is_waivable: view.workflow.is_waivable,
+            is_overridable: view.examined.is_overridable,
+            is_waivable: view.is_waivable,
             has_failed_hook: run.has_failed_hook(),
             is_undo: run.options.undoes.is_some(),
             change: run.options.change.map(|id| id.to_string()),
             plan_counts: plan_counts(run),
         },
     }
-}
-
-/// Every reason why the run waits. The first has the next step of the `reader`, who has this `access`.
-pub(crate) fn wait_reasons(
-    run: &Run,
-    workspace: &str,
-    readiness: &Readiness,
-    reader: &str,
-    access: WorkspacePermissionSet,
-) -> Vec<wire::WaitReason> {
-    let key = |warning: &Reason| hex::encode(&store::Digest::of(warning.key().as_bytes()).as_bytes()[..8]);
-    let mut all = wire::WaitReason::all(readiness, run.state, &run.id.to_string(), workspace, key);
-    if let Some(first) = all.first_mut() {
-        first.next_step = Some(Box::new(next_step::brief(run, readiness, reader, access, &[])));
-    }
-    all
-}
-
-/// The title of a run's change. It lacks the tag of an unrefreshed plan, because the change's other plans may be refreshed.
-pub(crate) fn title(run: &Run) -> String {
-    first_line(&run.options.message.replacen(watcher_rules::NOT_REFRESHED_TAG, "", 1))
 }
 
 pub(crate) fn first_line(text: &str) -> String {

@@ -193,6 +193,8 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
             locked_at: lock.map(|lock| lock.at),
             removed_at: workspace.removed_at,
             defined_at: view.defined_at.clone(),
+            status: None,
+            conditions: None,
             drift: assessments_enabled.then(|| assessment::drift(view.assessment)),
         },
     }

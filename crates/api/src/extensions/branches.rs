@@ -10,7 +10,8 @@ use crate::operation::{AuthorizedRequest, InOrganization, Plain};
 
 pub(super) async fn list(on: InOrganization, request: AuthorizedRequest) -> Result<Plain<Vec<BranchStatus>>> {
     let InOrganization { reader, id, .. } = on;
-    let mut all = reader.api.watcher().branch_statuses(one_workspace::of(&request)?).await?;
+    let only = one_workspace::of(&request)?;
+    let mut all = reader.api.watcher().branch_statuses(only.as_ref().map(std::slice::from_ref)).await?;
     let workspaces =
         reader.api.store().workspaces_with(&Vec::from_iter(all.iter().map(|one| one.workspace))).await?;
     all.retain(|one| {
@@ -21,7 +22,7 @@ pub(super) async fn list(on: InOrganization, request: AuthorizedRequest) -> Resu
     Ok(Plain(all.into_iter().map(shown).collect()))
 }
 
-fn shown(found: watcher::BranchStatus) -> BranchStatus {
+pub(crate) fn shown(found: watcher::BranchStatus) -> BranchStatus {
     let behind = if let Status::Behind(commit) = found.status { Some(commit) } else { None };
     BranchStatus { workspace: found.workspace.to_string(), behind, applied: found.applied }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use engine::ListedFreeze;
+use engine::{ListedFreeze, Selected};
 use lifecycle::access::Action;
 use lifecycle::controls::Freeze;
 use lifecycle::id::ChangeId;
@@ -11,14 +11,29 @@ use lifecycle::{OrganizationPermissionSet, State, Work};
 use store::{Run, Workspace};
 use wire::{Comment, EndedFreeze, NewConfirmation, NewFreeze, One, RuleStatus, RunApprovals, RunAttributes};
 
-use crate::jsonapi::{Parameter, Result, User};
+use crate::jsonapi::{ApiError, Fault, Parameter, Result, User};
 use crate::operation::{Accepted, AuthorizedRequest, Created, InOrganization, OnDaemon, OnRun, Plain};
 use crate::reader::Reader;
 
 pub(super) async fn confirm(on: OnRun, request: AuthorizedRequest<NewConfirmation>) -> Result<Accepted> {
-    let NewConfirmation { comment, override_freeze } = request.body;
+    let NewConfirmation { comment, override_freeze, shown } = request.body;
     let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
-    Box::pin(engine.confirm(user, on.run.id, comment, override_freeze)).await?;
+    match (shown, override_freeze) {
+        (None, reason) => Box::pin(engine.confirm(user, on.run.id, comment, reason)).await?,
+        (Some(shown), None) => {
+            let selected = Selected {
+                run: on.run.id,
+                token: &shown.token,
+                applies: Some(shown.applies),
+                is_explicit: true,
+            };
+            Box::pin(engine.confirm_selected(user, selected, comment)).await?
+        }
+        (Some(_), Some(_)) => {
+            let detail = "it cannot be combined with override-freeze; use actions/override";
+            return Err(ApiError::invalid(vec![Fault::at("/shown", detail)]));
+        }
+    };
     Ok(Accepted)
 }
 
@@ -161,7 +176,7 @@ fn is_confirmable(run: &Run) -> bool {
     lifecycle::wire::actions(run.state, false).is_confirmable
 }
 
-fn document(user: &User, run: &Run, workspace: &Workspace, readiness: &Readiness) -> RunApprovals {
+pub(super) fn document(user: &User, run: &Run, workspace: &Workspace, readiness: &Readiness) -> RunApprovals {
     let authors = BTreeSet::from_iter(readiness.approvals.iter().flat_map(|tally| &tally.authors));
     let may_confirm = is_confirmable(run) && user.access(workspace).allows(Action::Apply);
     let rules = readiness.approvals.iter().cloned().map(|tally| RuleStatus {

@@ -1,9 +1,9 @@
 //! The stream of all changes visible to the user.
 //!
-//! Run changes come from the journal, so a reconnecting client misses none. Workspace changes are hints and are not
-//! replayed.
+//! A run's new states come from the journal, so a reconnecting client misses none. Other changes, such as an approval or a lock, are
+//! hints and are not replayed.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use lifecycle::access::Action;
 use lifecycle::id::{RunId, WorkspaceId};
@@ -37,7 +37,8 @@ pub(super) async fn stream(
         Some(seen) => seen,
         None => newest(api.store()).await?,
     };
-    let watcher = Watcher { api: api.clone(), user, seen, workspaces: HashMap::new() };
+    let watcher =
+        Watcher { api: api.clone(), user, seen, reported: HashSet::new(), workspaces: HashMap::new() };
     Ok(sse::response(&api, |outlet| watcher.watch(changes, outlet)))
 }
 
@@ -45,6 +46,8 @@ struct Watcher {
     api: ApiState,
     user: User,
     seen: i64,
+    /// The runs that the journal has reported, and whose notification has not arrived yet.
+    reported: HashSet<RunId>,
     workspaces: HashMap<RunId, WorkspaceId>,
 }
 
@@ -54,15 +57,19 @@ impl Watcher {
         mut changes: tokio::sync::broadcast::Receiver<Change>,
         outlet: EventSender,
     ) -> Result<(), StreamAborted> {
+        self.send_new_entries(&outlet).await?;
         loop {
+            let change = timeout(POLL_INTERVAL, changes.recv()).await;
             self.send_new_entries(&outlet).await?;
-            match timeout(POLL_INTERVAL, changes.recv()).await {
-                Ok(Ok(Change::Workspace { id })) if self.can_read(id).await? => {
-                    let data = ChangeEvent { run: None, workspace: id.to_string(), status: None };
-                    outlet.send("change", None, &data).await?;
-                }
+            let workspace = match change {
+                Ok(Ok(Change::Workspace { id })) => id,
+                Ok(Ok(Change::Run { workspace, run })) if !self.reported.remove(&run) => workspace,
                 Ok(Err(RecvError::Closed)) => return Err(StreamAborted),
-                _ => {}
+                _ => continue,
+            };
+            if self.can_read(workspace).await? {
+                let data = ChangeEvent { run: None, workspace: workspace.to_string(), status: None };
+                outlet.send("change", None, &data).await?;
             }
         }
     }
@@ -81,6 +88,7 @@ impl Watcher {
                     };
                     outlet.send("change", Some(entry.seq.to_string()), &data).await?;
                 }
+                self.reported.insert(entry.run);
                 self.seen = entry.seq;
             }
             if entries.is_empty() {
@@ -95,6 +103,7 @@ impl Watcher {
         }
         if self.workspaces.len() >= MAX_CACHED_RUNS {
             self.workspaces.clear();
+            self.reported.clear();
         }
         let workspace = self.api.store().run(entry.run).await?.workspace;
         self.workspaces.insert(entry.run, workspace);

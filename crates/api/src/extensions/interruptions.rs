@@ -15,7 +15,7 @@ pub(super) async fn list(on: InOrganization, _: AuthorizedRequest) -> Result<Pla
     Ok(Plain(visible(&on.reader, on.id).await?))
 }
 
-pub(super) async fn visible(reader: &Reader, id: OrganizationId) -> Result<Vec<Interruption>> {
+pub(crate) async fn visible(reader: &Reader, id: OrganizationId) -> Result<Vec<Interruption>> {
     let mut all = Vec::new();
     for flow in [Flow::Pushes, Flow::Statuses] {
         let found = reader.api.watcher().interruptions(flow).await?;

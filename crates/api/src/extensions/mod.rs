@@ -4,31 +4,33 @@ mod addresses;
 mod agent;
 mod agent_pools;
 mod audit_log;
-mod auto_apply_pauses;
-mod branches;
+pub(crate) mod auto_apply_pauses;
+pub(crate) mod branches;
 mod changes;
 mod config_file;
 mod controls;
+mod drift;
 mod effective_variables;
 mod events;
 mod execution;
 mod file_settings;
 mod governance;
 mod identity_keys;
-mod interruptions;
+pub(crate) mod interruptions;
 mod limits;
 mod log;
 mod modules;
-mod next_step;
 mod one_workspace;
 mod origin;
 mod overrides;
 mod overview;
 mod policy_sets;
 mod progress;
+mod remedies;
 mod resource;
 mod review;
 mod run;
+mod run_view;
 mod search;
 mod sse;
 mod state_diff;
@@ -38,8 +40,8 @@ mod tokens;
 mod users;
 mod vcs;
 mod workspace_counts;
-mod workspace_notices;
-mod workspace_status;
+pub(crate) mod workspace_notices;
+pub(crate) mod workspace_status;
 
 use lifecycle::OrganizationPermissionSet;
 
@@ -158,7 +160,15 @@ pub(crate) fn operations() -> Vec<Operation> {
             .to(governance::permitted_users),
         get("/api/signalbox/v1/runs/{run}/next-step", Action::Read)
             .summary("Says in one sentence what happens next to a run, and what the caller can do about it.")
-            .to(next_step::show),
+            .to(run_view::next_step),
+        get("/api/signalbox/v1/runs/{run}/view", Action::Read)
+            .summary("Reads a run with its checks, tasks, timeline, approvals, overrides, origin and remedies.")
+            .includes(&RUN_INCLUDES)
+            .to(run_view::show),
+        get("/api/signalbox/v1/organizations/{organization}/drift", Visible)
+            .summary("Lists the last drift check of each workspace that has drift detection.")
+            .parameters(&one_workspace::PARAMETERS)
+            .to(drift::list),
         get("/api/signalbox/v1/runs/{run}/origin", Action::Read)
             .summary("Reads a run's cause, commit, authors, approvers and engine.")
             .to(origin::show),

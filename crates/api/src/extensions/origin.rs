@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use lifecycle::RunCause;
 use lifecycle::access::DAEMON;
 use lifecycle::id::RunId;
-use store::{Commit, Run};
+use store::{Commit, Predecessor, Run};
 use wire::RunOrigin;
 
 use crate::jsonapi::Result;
@@ -33,6 +33,8 @@ pub(super) async fn of_runs(reader: &Reader, runs: &[&Run]) -> Result<HashMap<Ru
 
 fn document(run: &Run, fetched: Option<&Commit>, upstream: Option<&str>, engine: &str) -> RunOrigin {
     let pinned = run.options.commit.as_deref();
+    let undone = run.options.undoes.as_ref().map(|undone| undone.run);
+    let earlier = run.options.follows.as_deref().map(Predecessor::run).or(undone);
     let approvals = run.approvals();
     let counted = approvals.authors.iter().flat_map(|authors| &authors.all).flat_map(|one| &one.users);
     let mut authors = distinct(counted);
@@ -44,6 +46,7 @@ fn document(run: &Run, fetched: Option<&Commit>, upstream: Option<&str>, engine:
     let approvers = distinct(approvals.confirmations.iter().map(|one| &one.by).chain(&run.confirmed_by));
     RunOrigin {
         cause: cause(run, upstream),
+        follows: earlier.map(|run| run.to_string()),
         commit: pinned.map(|commit| &commit.sha).or(fetched.map(|commit| &commit.sha)).cloned(),
         commit_subject: fetched.and_then(|commit| Some(commit.message.as_ref()?.lines().next()?.to_owned())),
         commit_url: pinned.and_then(|commit| Some(commit.links.as_ref()?.commit_url.clone())),
@@ -62,6 +65,11 @@ fn distinct<'n>(names: impl IntoIterator<Item = &'n String>) -> Vec<String> {
 /// `upstream` is the triggering workspace, if the caller can see it.
 fn cause(run: &Run, upstream: Option<&str>) -> String {
     let pinned = run.options.commit.as_deref();
+    match run.options.follows.as_deref() {
+        Some(Predecessor::Retried { .. }) => return format!("Retry by {}", run.created_by),
+        Some(Predecessor::Replaced { because, .. }) => return format!("Planned again, because {because}"),
+        None => {}
+    }
     if let Some(commit) = &run.options.deleted_in {
         return format!("Its root was deleted in {commit:.10}");
     }

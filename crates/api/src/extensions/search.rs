@@ -39,6 +39,7 @@ pub(super) async fn search(
     let mut result = SearchResult::default();
     for (id, (mut matches, mut count), resources) in found {
         let Some(workspace) = workspaces.get(&id) else { continue };
+        let first_resource = matches.len();
         if reader.user.access(workspace).allows(Action::ViewState) {
             matches.extend(resources.0);
             count += resources.1;
@@ -47,6 +48,7 @@ pub(super) async fn search(
         result.workspaces.extend((count > 0).then(|| SearchMatch {
             workspace: workspace.name.clone(),
             matches,
+            first_resource,
             count,
         }));
     }

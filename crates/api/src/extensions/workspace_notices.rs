@@ -21,7 +21,7 @@ pub(super) async fn visible(reader: &Reader, id: OrganizationId) -> Result<Vec<W
     Ok(all.iter().map(notice).collect())
 }
 
-fn notice(workspace: &Workspace) -> WorkspaceNotice {
+pub(crate) fn notice(workspace: &Workspace) -> WorkspaceNotice {
     WorkspaceNotice {
         id: workspace.id.to_string(),
         name: workspace.name.clone(),

@@ -32,7 +32,7 @@ pub(super) async fn list(
     Ok(Plain(all.iter().map(|(workspace, status)| shown(workspace.id, status)).collect()))
 }
 
-fn shown(workspace: WorkspaceId, status: &Status) -> WorkspaceStatus {
+pub(crate) fn shown(workspace: WorkspaceId, status: &Status) -> WorkspaceStatus {
     let mut labels = Vec::new();
     for label in status.findings.iter().filter_map(Finding::label) {
         if !labels.contains(&label) {

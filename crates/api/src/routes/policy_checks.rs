@@ -41,7 +41,7 @@ pub(super) fn operations() -> Vec<Operation> {
 type OnPolicyCheck = OnRun<id::PolicyCheck>;
 
 /// The policy check of a run, if it has one.
-async fn of<K>(on: &OnRun<K>, run: &Run) -> Result<Option<PolicyCheck>> {
+pub(crate) async fn of<K>(on: &OnRun<K>, run: &Run) -> Result<Option<PolicyCheck>> {
     let (reader, workspace) = (&on.reader, &on.workspace);
     if !policy_check::exists(run, reader.user.policies(workspace)) {
         return Ok(None);
@@ -57,7 +57,7 @@ async fn of<K>(on: &OnRun<K>, run: &Run) -> Result<Option<PolicyCheck>> {
 }
 
 /// Loads the policy report. An unreadable report yields `None`, since the run record has the outcome and counts.
-pub(super) async fn report<T: DeserializeOwned + Send + 'static>(
+pub(crate) async fn report<T: DeserializeOwned + Send + 'static>(
     api: &ApiState,
     run: &Run,
 ) -> Result<Option<T>> {

@@ -20,7 +20,7 @@ use super::patches::overwrite;
 use super::tags::{bindings, bindings_of};
 use crate::document::project;
 use crate::effective_tags::effective;
-use crate::jsonapi::{ApiError, Parameter, Result};
+use crate::jsonapi::{ApiError, Parameter, Result, paginate};
 use crate::operation::{
     AuthorizedRequest, Created, NoContent, OnOrganization, OnProject, Operation, Page, delete, get, patch,
     post,
@@ -40,7 +40,10 @@ pub(super) fn operations() -> Vec<Operation> {
     const RELATED: &str = "/api/v2/projects/{project}/relationships/tag-bindings";
     let (list_them, add_them) = ("Lists the tag bindings of a project.", "Adds tag bindings to a project.");
     vec![
-        get(ALL, OrganizationPermissionSet::SEE).summary("Lists the projects.").parameters(&FILTERS).to(list),
+        get(ALL, OrganizationPermissionSet::SEE)
+            .summary("Lists the projects that the caller may read, or that have a workspace that they may.")
+            .parameters(&FILTERS)
+            .to(list),
         post(ALL, OrganizationPermissionSet::MANAGE_PROJECTS).summary("Creates a project.").to(create),
         get(ONE, ProjectPermissionSet::READ)
             .summary("Reads a project.")
@@ -69,16 +72,27 @@ pub(super) fn operations() -> Vec<Operation> {
 }
 
 impl Reader {
+    /// How many of a project's workspaces the user may read.
+    async fn workspaces_in(&self, project: &Object<Project>) -> Result<u64> {
+        let visible = self.user.visible(project.organization);
+        let filter =
+            WorkspaceFilter { projects: Some(vec![project.id]), visible, ..WorkspaceFilter::default() };
+        Ok(self
+            .api
+            .store()
+            .list_workspaces(&filter, WorkspaceOrder::Name, false, PageRequest::first(1))
+            .await?
+            .total)
+    }
+
     /// The documents of projects.
     pub(crate) async fn project_documents(&self, projects: &[Object<Project>]) -> Result<Vec<wire::Project>> {
         let store = self.api.store();
         let authorizer = self.api.engine().authorizer();
         let mut documents = Vec::with_capacity(projects.len());
         for one in projects {
-            let of_project = WorkspaceFilter { projects: Some(vec![one.id]), ..WorkspaceFilter::default() };
             let first = PageRequest::first(1);
-            let workspaces =
-                store.list_workspaces(&of_project, WorkspaceOrder::Name, false, first).await?.total;
+            let workspaces = self.workspaces_in(one).await?;
             let teams = store.objects::<TeamProjectAccess>(&ObjectFilter::within(one.id), first).await?.total;
             let view = project::View {
                 organization: authorizer.organization_name(one.organization),
@@ -122,7 +136,15 @@ async fn list(on: OnOrganization, request: AuthorizedRequest) -> Result<Page<Pro
         search: request.query.get("q").map(str::to_owned),
         ..ObjectFilter::within(on.id)
     };
-    let found = on.reader.api.store().objects::<Project>(&filter, request.page).await?;
+    let mut visible = Vec::new();
+    for project in on.reader.api.store().all_matching::<Project>(&filter).await? {
+        let rights =
+            on.reader.user.authorizer.project_permissions(on.reader.user.principal(), on.id, project.id);
+        if rights.contains(ProjectPermissionSet::READ) || on.reader.workspaces_in(&project).await? > 0 {
+            visible.push(project);
+        }
+    }
+    let found = paginate(request.page, visible);
     Ok(request.paged(found.total, on.reader.project_documents(&found.items).await?))
 }
 

@@ -133,6 +133,7 @@ impl ValidatedRun {
         let message = run.message.filter(|message| !message.trim().is_empty());
         Ok(RunRequest {
             options: RunOptions {
+                follows: None,
                 message: message.unwrap_or_else(|| default_message(source).to_owned()),
                 plan: run.options,
                 variable_names: Vec::new(),

@@ -12,12 +12,16 @@ use wire::RunAttributes;
 use crate::document::source;
 use crate::jsonapi::{ApiError, Parameter, Query, Result};
 use crate::operation::{AuthorizedRequest, InOrganization, OnWorkspace, Page};
+use crate::reader::Reader;
+use crate::standing::Detail;
 
 /// The statuses of `filter[status_group]=discardable`.
 const DISCARDABLE: [&str; 3] = ["planned", "policy_checked", "policy_override"];
 
 /// The filters for run lists.
-pub(super) const PARAMETERS: [Parameter; 9] = [
+pub(super) const PARAMETERS: [Parameter; 11] = [
+    Parameter::new("filter[label]", "The status that lists display, such as `Needs Approval`."),
+    Parameter::new("filter[drift_checks]", "true for only drift checks, and false for none."),
     Parameter::new("filter[status]", "Statuses, separated by commas."),
     Parameter::new("filter[status_group]", "The status group: final, non_final or discardable."),
     Parameter::new(
@@ -30,7 +34,7 @@ pub(super) const PARAMETERS: [Parameter; 9] = [
         "filter[agent_pool_names]",
         "Names of agent pools, separated by commas, as they were when the runs were queued.",
     ),
-    Parameter::new("search[user]", "The user who queued the run."),
+    Parameter::new("search[user]", "The user who queued the run, or whose push or pull request did."),
     Parameter::new("search[commit]", "A prefix of the run's commit hash."),
     Parameter::new("search[basic]", "Searches the run ID, message, user and commit."),
 ];
@@ -46,6 +50,7 @@ pub(super) async fn of_workspace(
 ) -> Result<Page<RunAttributes>> {
     let filter = filter(&ask.query, Timestamp::now(), None)?;
     let filter = RunFilter { workspace: Some(workspace.id), ..filter };
+    let filter = with_label(&reader, &ask.query, filter).await?;
     let found = reader.api.store().runs(&filter, ask.page).await?;
     let workspaces = HashMap::from([(workspace.id, workspace)]);
     let (resources, included) = reader.run_documents(&found.items, &workspaces, &ask.include).await?;
@@ -61,10 +66,28 @@ pub(super) async fn of_organization(
     let names = ask.query.list("filter[workspace_names]");
     let workspace_names = names.map(|names| names.into_iter().map(str::to_owned).collect());
     let filter = RunFilter { visible: reader.user.visible(id), workspace_names, ..filter };
+    let filter = with_label(&reader, &ask.query, filter).await?;
     let found = reader.api.store().newest_runs(&filter, ask.page).await?;
     let workspaces = reader.visible_of(found.items.iter().map(|run| run.workspace)).await?;
     let (resources, included) = reader.run_documents(&found.items, &workspaces, &ask.include).await?;
     Ok(ask.sliced(found.more, resources).including(included))
+}
+
+/// Adds `filter[label]`. A finished run has the name of its state, and any other must be examined.
+async fn with_label(reader: &Reader, query: &Query, filter: RunFilter) -> Result<RunFilter> {
+    let Some(label) = query.get("filter[label]") else { return Ok(filter) };
+    let mut states = all_states(|state| state.is_final() && state.name() == label);
+    if !states.is_empty() {
+        states.retain(|state| filter.states.as_ref().is_none_or(|wanted| wanted.contains(state)));
+        return Ok(RunFilter { states: Some(states), ..filter });
+    }
+    let mut runs = reader.api.store().non_final_runs().await?;
+    runs.retain(|run| filter.workspace.is_none_or(|only| only == run.workspace));
+    let workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
+    let runs = Vec::from_iter(runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))));
+    let examined = runs.iter().zip(reader.examine(&runs, Detail::Brief).await?);
+    let ids = examined.filter(|(_, examined)| examined.step.status == label).map(|((run, _), _)| run.id);
+    Ok(RunFilter { ids: Some(ids.collect()), ..filter })
 }
 
 /// Parses the run filter from the query. An unknown status matches no runs.
@@ -73,6 +96,9 @@ fn filter(query: &Query, now: Timestamp, timeframe: Option<&str>) -> Result<RunF
         Some(text) => period(text, now)?,
         None => (None, None),
     };
+    let drift_checks = query.get("filter[drift_checks]").map(str::parse).transpose();
+    let drift_checks =
+        drift_checks.map_err(|_| ApiError::bad_parameter("filter[drift_checks]", "use true or false"))?;
     let owned = |text: &str| text.to_owned();
     Ok(RunFilter {
         states: states(query)?,
@@ -80,7 +106,8 @@ fn filter(query: &Query, now: Timestamp, timeframe: Option<&str>) -> Result<RunF
         sources: query
             .list("filter[source]")
             .map(|sources| sources.into_iter().flat_map(source::matching_filter).map(owned).collect()),
-        created_by: query.get("search[user]").map(owned),
+        initiator: query.get("search[user]").map(owned),
+        drift_checks,
         commit: query.get("search[commit]").map(owned),
         search: query.get("search[basic]").map(owned),
         created_from,
@@ -212,7 +239,7 @@ mod tests {
             filter.sources.unwrap(),
             ["tfe-api", "signalbox-cli", "schedule", "drift-check", "state-repair", "terraform"]
         );
-        assert_eq!(filter.created_by.as_deref(), Some("op"));
+        assert_eq!(filter.initiator.as_deref(), Some("op"));
         assert_eq!(filter.commit.as_deref(), Some("0a1b"));
         assert_eq!(filter.search.as_deref(), Some("net"));
         assert_eq!(found("filter[agent_pool_names]=a,b").agent_pools.unwrap(), ["a", "b"]);

@@ -141,9 +141,13 @@ async fn waive(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accepte
 }
 
 async fn commits(on: OnRun, _: AuthorizedRequest) -> Result<Plain<UnappliedCommits>> {
+    Ok(Plain(unapplied_commits(&on).await?))
+}
+
+pub(crate) async fn unapplied_commits(on: &OnRun) -> Result<UnappliedCommits> {
     let watcher::Unapplied { commits, has_more } = on.reader.api.watcher().unapplied_commits(&on.run).await?;
     let commits = commits.into_iter().map(|(sha, subject)| wire::CommitSubject { sha, subject }).collect();
-    Ok(Plain(UnappliedCommits { commits, has_more }))
+    Ok(UnappliedCommits { commits, has_more })
 }
 
 async fn events(on: OnRun, request: AuthorizedRequest) -> Result<Many<RunEventAttributes>> {

@@ -112,6 +112,18 @@ impl Reader {
         Ok(TaskStageView { id, stage, results, has_policies, evaluations })
     }
 
+    /// The results of a run's tasks, by stage.
+    pub(crate) async fn task_results(&self, run: &Run) -> Result<Vec<wire::TaskResult>> {
+        let mut results: Vec<Object<TaskResult>> =
+            self.api.store().all_matching(&ObjectFilter::within(run.id)).await?;
+        results.sort_by_key(|result| result.data.stage);
+        let mut documents = Vec::new();
+        for result in &results {
+            documents.push(self.task_result(run, result).await?);
+        }
+        Ok(documents)
+    }
+
     async fn task_result(&self, run: &Run, result: &Object<TaskResult>) -> Result<wire::TaskResult> {
         let stage = self.recorded_stages(run).await?.remove(&result.data.stage);
         let stage = stage.ok_or_else(|| ApiError::not_found(result.id.described()))?;

@@ -17,7 +17,8 @@ use crate::operation::{
 };
 use crate::reader::Reader;
 
-const INCLUDES: [&str; 16] = [
+const INCLUDES: [&str; 17] = [
+    crate::conditions::INCLUDE,
     "current_assessment_result",
     "organization",
     "current_run",

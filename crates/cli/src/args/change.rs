@@ -91,7 +91,7 @@ pub(crate) struct PartArgs {
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ChangeArg {
-    /// A change ID, `latest`, or the ID prefix or commit of one of the last 100 changes. `waiting` and `failed` select each
+    /// A change ID, `latest`, or the ID prefix or commit of one of the last 100 changes. `waiting`, `failed` and `drifted` select each
     /// workspace's current such run, across changes
     #[arg(value_name = "CHANGE", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     pub(crate) change: String,

@@ -268,6 +268,8 @@ pub(crate) struct ListArgs {
 impl ListArgs {
     pub(crate) fn search(&self) -> RunSearch {
         RunSearch {
+            label: String::new(),
+            drift_checks: None,
             operations: self.operation.iter().map(|name| name.replace('-', "_")).collect(),
             user: self.user.clone().unwrap_or_default(),
             commit: self.commit.clone().unwrap_or_default(),

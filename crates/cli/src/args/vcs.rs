@@ -2,7 +2,10 @@
 
 use clap::Subcommand;
 
+use clap_complete::ArgValueCompleter;
+
 use super::WorkspaceArg;
+use crate::complete;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum VcsCommand {
@@ -51,9 +54,10 @@ pub(crate) enum DriftCommand {
     },
     /// Check for drift now, and wait for the result
     ///
-    /// The check starts when the workspace is idle and unlocked. The exit status is 0 only if there is no drift.
+    /// A check starts when its workspace is idle and unlocked. The exit status is 0 only if all are clean.
     Check {
-        #[command(flatten)]
-        workspace: WorkspaceArg,
+        /// Names of workspaces, patterns with `*` and `?`, or `drifted`. A pattern selects those that have drift detection
+        #[arg(value_name = "WORKSPACE", required = true, add = ArgValueCompleter::new(complete::workspaces))]
+        workspaces: Vec<String>,
     },
 }

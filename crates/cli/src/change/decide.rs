@@ -48,10 +48,10 @@ pub fn plans_to_confirm<'c>(
     for run in left_out(change, only, &waiting) {
         let name = &run.workspace;
         let why = match run.warnings.first() {
-            _ if run.is_confirmed() => "it is confirmed already".to_owned(),
+            _ if run.standing.is_confirmed => "it is confirmed already".to_owned(),
             _ if !run.can_confirm => {
                 let wait = run.waits_for.as_ref().map(|what| format!("; it waits for {what}"));
-                format!("you cannot confirm it ({}){}", run.state_label(), wait.unwrap_or_default())
+                format!("you cannot confirm it ({}){}", &run.standing.label, wait.unwrap_or_default())
             }
             Some(warning) => format!("{warning}; add --include {name}"),
             None if run.destructive => format!("it is destructive; add --include {name}"),
@@ -59,7 +59,7 @@ pub fn plans_to_confirm<'c>(
         };
         output.note(&terminal::line(&format!("{name}: left out, because {why}")));
     }
-    match change.runs.iter().any(|run| !run.token.is_empty() && matches(run, only)) {
+    match change.runs.iter().any(|run| !run.standing.token.is_empty() && matches(run, only)) {
         _ if !waiting.is_empty() => Ok(waiting),
         true => Err(Failure::refused("no plan is selected", help)),
         false => Err(Failure::refused("no plan is selected, because none waits for a confirmation", help)),
@@ -144,7 +144,7 @@ pub(super) fn left_out<'c>(
     selected: &[&ChangeRun],
 ) -> Vec<&'c ChangeRun> {
     let selected: HashSet<_> = selected.iter().map(|run| &run.id).collect();
-    let waiting = change.runs.iter().filter(|run| !run.token.is_empty() && matches(run, only));
+    let waiting = change.runs.iter().filter(|run| !run.standing.token.is_empty() && matches(run, only));
     waiting.filter(|run| !selected.contains(&run.id)).collect()
 }
 
@@ -192,9 +192,9 @@ pub async fn send(
         // The decisions stand even if this read fails.
         let now = match decision {
             Decision::Confirm => client.change(&change.summary.id, false).await.ok(),
-            Decision::Discard => None,
+            Decision::Discard | Decision::Cancel | Decision::Override => None,
         };
-        let waiting = now.iter().flat_map(|change| &change.runs).filter(|run| !run.token.is_empty());
+        let waiting = now.iter().flat_map(|change| &change.runs).filter(|run| !run.standing.token.is_empty());
         let waiting: HashMap<_, _> =
             waiting.filter_map(|run| Some((&run.id, run.waits_for.as_ref()?))).collect();
         for (run, result) in pairs {

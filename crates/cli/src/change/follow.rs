@@ -103,7 +103,7 @@ async fn follow(
             for &run in &runs {
                 // Messages contain figures that keep changing, so the codes are compared.
                 let codes: Vec<_> = run.wait_reasons.iter().map(|reason| reason.code.clone()).collect();
-                let shown = (run.state_label().to_owned(), codes);
+                let shown = (run.standing.label.clone(), codes);
                 if states.insert(run.id.clone(), shown.clone()) != Some(shown) {
                     report(run, finished, runs.len(), context)?;
                 }
@@ -136,7 +136,7 @@ fn exit_status(runs: &[&ChangeRun]) -> Exit {
     if runs.iter().any(|run| run.has_failed_hook) {
         return Exit::Errored;
     }
-    let any = |tone| runs.iter().any(|run| Tone::of(&run.state) == tone);
+    let any = |tone| runs.iter().any(|run| run.state.known().map_or(Tone::Works, Tone::of_state) == tone);
     let ranked = [
         (Tone::Bad, Exit::Errored),
         (Tone::Faint, Exit::Declined),
@@ -179,16 +179,16 @@ fn report(
         return output.document(
             &json!({
                 "event": "state", "run": run.id, "workspace": run.workspace, "state": run.state_name,
-                "label": run.state_label(), "waits_for": run.waits_for,
+                "label": &run.standing.label, "waits_for": run.waits_for,
             }),
             true,
         );
     }
-    let label = run.status_label();
-    let state = output.notes.with(paint::tone(Tone::of_label(&run.state, label)), &terminal::line(label));
+    let label = &run.standing.label;
+    let state = output.notes.with(paint::tone(run.standing.tone), &terminal::line(label));
     let wait = run.wait_sentence().map(|sentence| terminal::line(&sentence));
     let state = match wait {
-        Some(wait) if run.next_step().is_some_and(wire::NextStep::is_queued) => wait,
+        Some(wait) if run.standing.next_step.is_queued() => wait,
         Some(wait) => format!("{state}. {wait}"),
         None => state,
     };

@@ -31,7 +31,8 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
         ChangeCommand::Confirm { decision, include, shown, follow } => {
             let id = resolve(&decision.change, context).await?;
             let change = show::fetch(&id, &View::default(), context).await?;
-            if decision.change.change == LATEST && change.runs.iter().all(|run| run.token.is_empty()) {
+            if decision.change.change == LATEST && change.runs.iter().all(|run| run.standing.token.is_empty())
+            {
                 return Err(nothing_waits(&id, context).await?);
             }
             if decision.change.change == LATEST
@@ -71,7 +72,7 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
             let left_out = decide::left_out(&change, &decision.only, &selected);
             Ok(match exit {
                 _ if confirmed.len() < selected.len() => Exit::Errored,
-                Exit::Success if follow.follow && left_out.iter().any(|run| !run.is_confirmed()) => {
+                Exit::Success if follow.follow && left_out.iter().any(|run| !run.standing.is_confirmed) => {
                     Exit::Waiting
                 }
                 exit => exit,

@@ -40,7 +40,7 @@ pub(super) async fn retry(
             format!("see the runs with: signalbox change show {}", line(id)),
         ));
     }
-    let results = client.retry_change(id, &failed).await?;
+    let results = client.retry_change(id, &Vec::from_iter(failed.iter().map(|run| run.select()))).await?;
     let queued = HashSet::from_iter(results.iter().filter_map(|result| result.queued.clone()));
     // The retries no longer belong to `failed`.
     let reviewed = if change.summary.is_change() { id } else { "waiting" };
@@ -91,7 +91,9 @@ pub(super) async fn cancel(id: &str, args: &DecisionArgs, context: &Context) -> 
     if !decide::is_approved(&change, "Stop", &selected, args.yes, *output)? {
         return Ok(Exit::Declined);
     }
-    let results = client.cancel_change(id, &selected, args.comment.as_deref()).await?;
+    let runs = Vec::from_iter(selected.iter().map(|run| run.select()));
+    let results =
+        client.decide_change(id, client::Decision::Cancel, &runs, args.comment.as_deref(), |_| ()).await?;
     let pairs = selected.iter().copied().zip(&results);
     if output.json {
         let shapes = pairs

@@ -1,12 +1,14 @@
 //! Prints changes and their grouped plans.
 
-use client::{PlanFingerprint, Tone};
+use client::PlanFingerprint;
 use jiff::Timestamp;
-use wire::{ChangeReview, ChangeRun, ChangeSummary, Turn};
+use wire::{ChangeReview, ChangeRun, ChangeSummary, Offer, Turn};
 
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::json_output::snake_case;
+use crate::names::DRIFTED;
+use crate::next_steps::override_command;
 use crate::output::Output;
 use crate::paint::{self, Paint};
 use crate::review::{self, View};
@@ -66,11 +68,10 @@ pub(super) fn print(
         output.note("\nthis is a part of the change; show it without --resource and --action to confirm it");
         return Ok(());
     };
-    if let Some(step) = change.next_step().filter(|step| step.offer.is_none()) {
+    if let Some(step) = change.next_step().filter(|step| !step.offer.is_some_and(Offer::confirms)) {
         output.note(&format!("\n{}", line(&step.with_notes())));
     }
-    let is_stopped =
-        |run: &&ChangeRun| run.has_failed() || run.next_step().is_some_and(|step| step.turn == Turn::Problem);
+    let is_stopped = |run: &&ChangeRun| run.has_failed() || run.standing.next_step.turn == Turn::Problem;
     let can_retry = !change.runs_to_retry().is_empty()
         && (!change.summary.is_change() || change.runs.iter().any(ChangeRun::has_failed));
     // The table has the error of a failed run.
@@ -78,12 +79,19 @@ pub(super) fn print(
         output.note(&line(&format!("look at {} with: signalbox run show {}", run.workspace, run.id)));
     }
     let is_behind_plan = |run: &&ChangeRun| {
-        run.next_step().is_some_and(|step| step.turn == Turn::Others && step.other_run.is_some())
+        run.standing.next_step.turn == Turn::Others && run.standing.next_step.other_run.is_some()
     };
     if let Some((run, wait)) =
         change.runs.iter().find(is_behind_plan).and_then(|run| Some((run, run.wait_reasons.first()?)))
     {
         output.note(&line(&format!("{} waits for {}. {}", run.workspace, wait.message, wait.remedy)));
+    }
+    if let Some(run) = change.runs.iter().find(|run| run.policy_override.is_some()) {
+        let command = override_command(&run.id, lifecycle::obstacle::POLICY_FAILED);
+        output.note(&line(&format!("override it in {} with: {command}", run.workspace)));
+    }
+    if change.summary.id == DRIFTED {
+        output.note("\nplan a correction with: signalbox run start drifted");
     }
     if can_retry {
         output.note(&format!(
@@ -126,13 +134,13 @@ pub fn text(change: &ChangeReview, view: &View, paint: Paint) -> String {
         let after = (!run.depends_on.is_empty()).then(|| format!("after {}", run.depends_on.join(", ")));
         let wait = run.wait_sentence();
         let own = run.remarks().into_iter().filter(|remark| shared.iter().all(|(error, _)| error != remark));
-        let notes: Vec<_> = own.chain(wait.as_deref().or(after.as_deref())).collect();
+        let ignored = (!run.ignored.is_empty())
+            .then(|| format!("ignores {}", text::some_listed(&run.ignored, 3, "and")));
+        let notes: Vec<_> =
+            own.chain(wait.as_deref().or(after.as_deref())).chain(ignored.as_deref()).collect();
         table.row([
             line(&run.workspace).into(),
-            Cell::styled(
-                line(run.status_label()),
-                paint::tone(Tone::of_label(&run.state, run.status_label())),
-            ),
+            Cell::styled(line(&run.standing.label), paint::tone(run.standing.tone)),
             Cell::counts(run.counts),
             line(&run.id).into(),
             line(&notes.join("; ")).into(),

@@ -2,28 +2,18 @@
 
 use std::collections::{HashMap, HashSet};
 
-use client::{ClientError, NewRun, WorkspaceFilter};
-use lifecycle::id::ChangeId;
-use serde::Serialize;
+use client::{NewRun, WorkspaceFilter};
 use serde_json::json;
-use wire::Dependency;
 
 use super::follow;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
+use crate::names::{self, DRIFTED};
 use crate::review::View;
 use crate::{terminal, workspace};
 
 /// Workspace IDs by name.
 type Selection = HashMap<String, String>;
-
-/// The result of queueing one run.
-#[derive(Serialize)]
-pub struct Queued {
-    workspace: String,
-    id: Option<String>,
-    error: Option<String>,
-}
 
 /// Finds the workspaces that a new change covers.
 pub async fn select(
@@ -37,6 +27,9 @@ pub async fn select(
     // The order omits the workspaces that only pull requests have.
     let ordered: HashSet<_> =
         context.client.dependencies().await?.into_iter().map(|one| one.workspace).collect();
+    let is_selector = names::means_drifted(pattern, context).await;
+    let drifted = if is_selector { Some(context.client.change(DRIFTED, false).await?) } else { None };
+    let drifted = drifted.as_ref().map(|selection| HashSet::<_>::from_iter(selection.workspaces()));
     let selected: Selection = workspace::find(&filter, project, context)
         .await?
         .into_iter()
@@ -44,7 +37,8 @@ pub async fn select(
         .filter(|one| {
             let is_eligible =
                 if one.signalbox.removed_at.is_some() { with_removed } else { ordered.contains(&one.name) };
-            is_eligible && text::matches_wildcard(pattern, &one.name)
+            let matches = || text::matches_wildcard(pattern, &one.name);
+            is_eligible && drifted.as_ref().map_or_else(matches, |names| names.contains(one.name.as_str()))
         })
         .map(|one| (one.attributes.name, one.id))
         .collect();
@@ -57,54 +51,13 @@ pub async fn select(
     Ok(selected)
 }
 
-/// Queues the runs in dependency order, or destroy runs in reverse, and returns the change's ID if any was queued.
-pub async fn queue(
-    selected: &Selection,
-    new: &NewRun,
-    context: &Context,
-) -> Result<(Option<String>, Vec<Queued>), Failure> {
-    let (dependencies, preceding) = match new.is_destroy {
-        true => (context.client.teardown_order().await?, "a downstream"),
-        false => (context.client.dependencies().await?, "an upstream"),
-    };
-    let new = NewRun { change_key: Some(ChangeId::generate().to_string()), ..new.clone() };
-    let (mut change, mut results, mut skipped, mut outage) = (None, Vec::new(), HashSet::new(), None);
-    for Dependency { workspace, depends_on } in dependencies {
-        let is_blocked = new.plan_only != Some(true) && depends_on.iter().any(|name| skipped.contains(name));
-        let Some(id) = selected.get(&workspace) else {
-            skipped.extend(is_blocked.then_some(workspace));
-            continue;
-        };
-        let queued = match outage.clone() {
-            Some(error) => Err(error),
-            None if is_blocked => Err(format!("the run of {preceding} workspace was not queued")),
-            None => context.client.create_run(id, &new).await.map_err(|error| {
-                outage = matches!(error, ClientError::Unreachable { .. }).then(|| error.to_string());
-                error.to_string()
-            }),
-        };
-        results.push(match queued {
-            Ok(run) => {
-                change.clone_from(&run.signalbox.change);
-                Queued { workspace, id: Some(run.resource.id), error: None }
-            }
-            Err(error) => {
-                skipped.insert(workspace.clone());
-                Queued { workspace, id: None, error: Some(error) }
-            }
-        });
-    }
-    results.sort_by(|one, other| one.workspace.cmp(&other.workspace));
-    Ok((change, results))
-}
-
 pub(crate) async fn run(
     selected: &Selection,
     new: &NewRun,
     follows: bool,
     context: &Context,
 ) -> Result<Exit, Failure> {
-    let ((change, runs), output) = (queue(selected, new, context).await?, context.output);
+    let ((change, runs), output) = (context.client.queue_change(selected, new).await?, context.output);
     let queued = runs.iter().filter(|run| run.id.is_some()).count();
     if output.json {
         output.document(&json!({ "change": change, "runs": runs }), follows)?;

@@ -74,7 +74,8 @@ impl Events {
 
     /// Waits until the change with these runs is worth reading again.
     pub(super) async fn wait(&mut self, runs: &[ChangeRun], read_took: Duration) {
-        let is_working = runs.iter().any(|run| Tone::of(&run.state) == Tone::Works);
+        let is_working =
+            runs.iter().any(|run| run.state.known().is_none_or(|state| Tone::of_state(state) == Tone::Works));
         // Without a subscription, the read may have waited for a restart.
         let read_took = if self.stream.is_some() { read_took } else { Duration::ZERO };
         let pauses = Pauses::new(runs.len(), is_working, read_took, self.active_at.elapsed());

@@ -10,7 +10,7 @@ use lifecycle::State;
 use review::Review;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
-use wire::Offer;
+use wire::{Offer, ShownPlan};
 
 use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
@@ -55,8 +55,8 @@ enum Waiting {
     No,
     /// The run may still be auto-applied, so the prompt is delayed until this time.
     Settling(Instant),
-    /// A prompt is open. The last field has the keys of the warnings that it included.
-    Prompted(RunState, Question, Vec<String>),
+    /// A prompt is open. The last field identifies what it showed.
+    Prompted(RunState, Question, ShownPlan),
     /// The wait was reported, or the decision was sent.
     Reported(RunState),
 }
@@ -123,7 +123,7 @@ impl<'a> Driver<'a> {
         match &self.run {
             Some(run) if run.awaits_user() => {
                 text.push_str("waiting for a decision:");
-                for step in next_steps(run, run.next_step()) {
+                for step in next_steps(run) {
                     text.push_str(&format!("\n  {}  ({})", terminal::line(&step.command), step.description));
                 }
             }
@@ -141,7 +141,7 @@ impl<'a> Driver<'a> {
             self.waiting = Waiting::No;
             self.report_other_decision(view).await;
         }
-        let shown = (run.state_label().to_owned(), run.waits_for().map(str::to_owned));
+        let shown = (run.label().to_owned(), run.waits_for().map(str::to_owned));
         if self.shown.as_ref() != Some(&shown) {
             self.shown = Some(shown);
             view.state(&run)?;
@@ -202,38 +202,28 @@ impl<'a> Driver<'a> {
         }
         match (Question::of(run), self.options.answer) {
             (Some(question), PromptMode::AutoApprove) => {
-                for warning in run.warnings() {
-                    view.note(&terminal::line(&warning));
+                for warning in &run.next_step().warnings {
+                    view.note(&terminal::line(warning));
                 }
-                self.decide(question.yes(), run, view).await
+                self.decide(question.yes(), run, None, view).await
             }
             (Some(question), PromptMode::Interactive) if self.context.output.can_prompt => {
-                if let Some(step) =
-                    run.next_step().filter(|step| step.offer != Some(Offer::Apply) || !step.notes.is_empty())
-                {
-                    view.note(&format!("\n{}", terminal::line(&step.with_notes())));
-                }
                 self.ask(question, run, view);
                 Ok(())
             }
-            _ => {
-                // Only this names who may act. The run may have moved on since it was read.
-                let step = self
-                    .context
-                    .client
-                    .next_step(self.id)
-                    .await
-                    .ok()
-                    .filter(|step| step.status == run.status_label());
-                view.waits(run, step.as_ref().or(run.next_step()))
-            }
+            _ => view.waits(run),
         }
     }
 
     fn ask(&mut self, question: Question, run: &Run, view: &mut dyn View) {
+        let step = run.next_step();
+        if step.offer != Some(Offer::Apply) || !step.notes.is_empty() {
+            view.note(&format!("\n{}", terminal::line(&step.with_notes())));
+        }
         self.answers.expect();
         view.ask(&question.text(run, self.review.as_ref()));
-        self.waiting = Waiting::Prompted(run.signalbox.state.clone(), question, run.warning_keys());
+        self.waiting =
+            Waiting::Prompted(run.signalbox.state.clone(), question, run.signalbox.standing.shown());
     }
 
     /// Reports that another user decided while the prompt was open.
@@ -260,7 +250,7 @@ impl<'a> Driver<'a> {
         });
         match decision {
             // Stdin is closed.
-            None => view.waits(&run, run.next_step()),
+            None => view.waits(&run),
             Some(Decision::Unclear) => {
                 view.note(&format!("\n{}", question.hint()));
                 self.ask(question, &run, view);
@@ -268,20 +258,26 @@ impl<'a> Driver<'a> {
             }
             Some(Decision::Confirm) => {
                 let now = self.context.client.run(self.id).await?;
-                if now.has_warnings_beyond(&seen) {
+                if now.can_confirm() && now.signalbox.standing.shown() != seen {
                     self.ask(question, &now, view);
                     return Ok(());
                 }
-                self.decide(Decision::Confirm, &run, view).await
+                self.decide(Decision::Confirm, &run, Some(seen), view).await
             }
-            Some(decision) => self.decide(decision, &run, view).await,
+            Some(decision) => self.decide(decision, &run, None, view).await,
         }
     }
 
-    async fn decide(&self, decision: Decision, run: &Run, view: &mut dyn View) -> Result<(), Failure> {
+    async fn decide(
+        &self,
+        decision: Decision,
+        run: &Run,
+        shown: Option<ShownPlan>,
+        view: &mut dyn View,
+    ) -> Result<(), Failure> {
         let client = &self.context.client;
         let decided = match (decision, run.policy_check_id()) {
-            (Decision::Confirm, _) => client.confirm_run(self.id, None).await,
+            (Decision::Confirm, _) => client.confirm_run(self.id, None, shown).await,
             (Decision::Discard, _) => client.act_on_run(self.id, RunAction::Discard, None).await,
             (Decision::Override, Some(check)) => client.override_policy_check(check, None).await.map(drop),
             (Decision::Override, None) | (Decision::Unclear, _) => Ok(()),

@@ -7,7 +7,7 @@ use client::{Run, Stage};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 use jiff::Timestamp;
 use review::Review;
-use wire::{NextStep, Turn};
+use wire::Turn;
 
 use super::super::failure::{Exit, Failure};
 use super::super::next_steps::{self, next_steps};
@@ -76,8 +76,8 @@ impl Human {
     }
 
     /// Prints the commands that act on a run. Its log is being followed already.
-    fn note_commands(&mut self, run: &Run, step: Option<&NextStep>) {
-        let mut steps = next_steps(run, step);
+    fn note_commands(&mut self, run: &Run) {
+        let mut steps = next_steps(run);
         steps.retain(|step| !step.command.starts_with("signalbox logs"));
         for line in next_steps::commands(&steps, self.output.notes) {
             self.note(&format!("  {line}"));
@@ -96,7 +96,7 @@ fn status(run: &Run, paint: Paint) -> String {
     let sentence =
         run.wait_sentence().filter(|_| !run.awaits_user()).map(|sentence| terminal::line(&sentence));
     match sentence {
-        Some(sentence) if run.next_step().is_some_and(NextStep::is_queued) => sentence,
+        Some(sentence) if run.next_step().is_queued() => sentence,
         Some(sentence) => format!("{}. {sentence}", paint.state(run)),
         None => paint.state(run),
     }
@@ -127,8 +127,8 @@ impl View for Human {
 
     fn state(&mut self, run: &Run) -> Result<(), Failure> {
         self.note(&format!("{}: {}", self.id, status(run, self.output.notes)));
-        if let Some(step) = run.next_step().filter(|step| step.turn != Turn::Daemon && !run.awaits_user()) {
-            self.note_commands(run, Some(step));
+        if !run.is_final() && !run.awaits_user() && run.next_step().turn != Turn::Daemon {
+            self.note_commands(run);
         }
         self.spin(run);
         Ok(())
@@ -183,11 +183,10 @@ impl View for Human {
         Ok(())
     }
 
-    fn waits(&mut self, run: &Run, step: Option<&NextStep>) -> Result<(), Failure> {
-        let otherwise = || vec![run.waits_for_others().unwrap_or("waiting for a decision").to_owned()];
-        let sentences = step.map_or_else(otherwise, |step| next_steps::sentences(step, self.output.notes));
+    fn waits(&mut self, run: &Run) -> Result<(), Failure> {
+        let sentences = next_steps::sentences(run.next_step(), self.output.notes);
         self.note(&format!("{}: {}", self.id, sentences.join("\n  ")));
-        self.note_commands(run, step);
+        self.note_commands(run);
         Ok(())
     }
 

@@ -105,7 +105,7 @@ impl View for Json {
         self.line(&Line::ApplySummary { apply_progress: SnakeCase(progress) })
     }
 
-    fn waits(&mut self, run: &Run, _: Option<&wire::NextStep>) -> Result<(), Failure> {
+    fn waits(&mut self, run: &Run) -> Result<(), Failure> {
         self.line(&Line::Waiting { run: RunJson::new(run) })
     }
 

@@ -53,7 +53,8 @@ impl Question {
             Self::Confirm { .. } => format!("Apply this plan to {workspace}{counts}?"),
             Self::Override { .. } => format!("Override the failed policies of {workspace}{counts}?"),
         };
-        let warnings: String = run.warnings().iter().map(|warning| terminal::line(warning) + "\n").collect();
+        let warnings: String =
+            run.next_step().warnings.iter().map(|warning| terminal::line(warning) + "\n").collect();
         let age = age(run).map(|age| age + "\n").unwrap_or_default();
         format!("{warnings}{age}{question}\n{}: ", self.choices())
     }

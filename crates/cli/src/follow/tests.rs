@@ -159,7 +159,7 @@ impl View for RecordingView {
         Ok(())
     }
 
-    fn waits(&mut self, _: &Run, _: Option<&wire::NextStep>) -> Result<(), Failure> {
+    fn waits(&mut self, _: &Run) -> Result<(), Failure> {
         self.lines.push("waits".to_owned());
         self.waiting.notify_one();
         Ok(())

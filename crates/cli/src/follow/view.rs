@@ -3,7 +3,6 @@
 use apply_progress::ApplyProgress;
 use client::{Run, Stage};
 use review::Review;
-use wire::NextStep;
 
 use super::super::failure::{Exit, Failure};
 
@@ -34,7 +33,7 @@ pub(crate) trait View {
     fn review(&mut self, review: &Review) -> Result<(), Failure>;
 
     /// Reports that the run needs a decision, without prompting.
-    fn waits(&mut self, run: &Run, step: Option<&NextStep>) -> Result<(), Failure>;
+    fn waits(&mut self, run: &Run) -> Result<(), Failure>;
 
     /// Shows a prompt.
     fn ask(&mut self, question: &str);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client::{ClientError, RunAction, Stage};
+use client::{ClientError, Run, RunAction, Stage};
 use jiff::Timestamp;
 use lifecycle::catalog::ReasonKind;
 
@@ -29,21 +29,13 @@ pub(super) async fn confirm(
     follow: bool,
     context: &Context,
 ) -> Result<Exit, Failure> {
+    let mut seen = None;
     if context.output.can_prompt && !yes {
         let shown = RunReport::fetch(&args.run.run, View::default(), context).await?;
         // If the run is not confirmable, let the daemon report why.
         if let Some(question) = Question::to_confirm(&shown.run) {
             match ask(question, &shown, context).await {
-                Decision::Confirm
-                    if context
-                        .client
-                        .run(&args.run.run)
-                        .await?
-                        .has_warnings_beyond(&shown.run.warning_keys()) =>
-                {
-                    return Box::pin(confirm(args, yes, follow, context)).await;
-                }
-                Decision::Confirm => {}
+                Decision::Confirm => seen = Some(shown.run.signalbox.standing.shown()),
                 Decision::Discard => return discard(args, context).await,
                 Decision::Override | Decision::Unclear => {
                     context.output.note(&format!("{}: not confirmed; the run still waits", args.run.run));
@@ -53,11 +45,19 @@ pub(super) async fn confirm(
         }
     } else {
         let run = context.client.run(&args.run.run).await?;
-        for warning in run.warnings().into_iter().chain(prompt::age(&run)) {
-            context.output.note(&terminal::line(&warning));
+        for warning in run.next_step().warnings.iter().chain(&prompt::age(&run)) {
+            context.output.note(&terminal::line(warning));
         }
     }
-    context.client.confirm_run(&args.run.run, args.comment.as_deref()).await?;
+    if let Err(error) = context.client.confirm_run(&args.run.run, args.comment.as_deref(), seen.clone()).await
+    {
+        let now = context.client.run(&args.run.run).await.ok().filter(Run::can_confirm);
+        if seen.zip(now).is_none_or(|(seen, now)| now.signalbox.standing.shown() == seen) {
+            return Err(error.into());
+        }
+        context.output.note(&format!("\n{}\n", terminal::line(&error.to_string())));
+        return Box::pin(confirm(args, yes, follow, context)).await;
+    }
     let run = context.client.run(&args.run.run).await?;
     if !run.actions.is_confirmable {
         return decided(args, "confirmed", follow, context).await;
@@ -168,9 +168,9 @@ async fn note_flag(args: &ActionArgs, context: &Context) {
         return;
     }
     let Ok(run) = context.client.run(&args.run.run).await else { return };
-    let Some(workspace) = run.workspace_id() else { return };
-    let status = context.client.workspace_status(workspace).await.unwrap_or_default();
-    if status.flags.iter().any(|flag| flag.run.as_ref() == Some(&run.id)) {
+    let name = run.workspace_name.as_deref().unwrap_or_default();
+    let Ok(workspace) = context.client.workspace_with_status(name).await else { return };
+    if workspace.status.flags.iter().any(|flag| flag.run.as_ref() == Some(&run.id)) {
         context.output.note(
             "The workspace is flagged: its plans wait for a person, until one is applied or has no changes.",
         );
@@ -258,7 +258,7 @@ pub(super) async fn print_result(args: &ActionArgs, what: &str, context: &Contex
         // `what` is empty if the state alone describes the result.
         let what = if what.is_empty() { String::new() } else { format!("{what}; ") };
         output.print(&format!("{}: {what}{}\n", run.id, output.paint.state(&run)))?;
-        if let Some(hint) = hint(&run, run.next_step()) {
+        if let Some(hint) = hint(&run) {
             output.note(&terminal::line(&hint));
         }
     }

@@ -83,11 +83,16 @@ fn text(runs: &[Run], now: Timestamp, width: Option<usize>, paint: Paint) -> Str
         table.row([
             terminal::line(&run.id).into(),
             terminal::line(run.workspace_name.as_deref().unwrap_or_default()).into(),
-            Cell::styled(terminal::line(run.status_label()), paint::state(run)),
+            Cell::styled(terminal::line(run.label()), paint::state(run)),
             Cell::counts(run.plan_counts()),
             time::ago(run.created_at, now).into(),
             terminal::line(run.initiator()).into(),
-            terminal::line(if STOCK_MESSAGES.contains(&&*run.message) { "" } else { &run.message }).into(),
+            terminal::line(&if STOCK_MESSAGES.contains(&&*run.message) || run.message.is_empty() {
+                String::new()
+            } else {
+                run.title()
+            })
+            .into(),
         ]);
     }
     let table = table.render(width, paint);

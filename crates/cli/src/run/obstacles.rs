@@ -1,24 +1,14 @@
-//! Reads and prints what can be overridden in a run.
+//! Prints what can be overridden in a run.
 
 use std::fmt::Write as _;
 
-use client::{ClientError, Run};
 use wire::{RunOverride, UnappliedCommits};
 
-use crate::context::Context;
 use crate::paint::{self, Paint};
 use crate::terminal;
 
 /// The length of an abbreviated commit hash.
 pub(super) const SHORT_SHA: usize = 10;
-
-/// Fetches a run's overrides.
-pub(super) async fn fetch(run: &Run, context: &Context) -> Result<Vec<RunOverride>, ClientError> {
-    if !run.may_have_overrides() {
-        return Ok(Vec::new());
-    }
-    context.client.overrides(&run.id).await
-}
 
 /// Lists each code with its effect, or with the reason why the user cannot override it.
 pub(super) fn section(overrides: &[RunOverride], paint: Paint) -> String {

@@ -1,11 +1,11 @@
 //! `signalbox run override`.
 
-use client::{Run, Stage};
+use client::Stage;
 use jiff::Timestamp;
 use wire::RunOverride;
 
 use super::act::{decided, print_result, require_reviewed};
-use super::obstacles::{fetch, section, shipped};
+use super::obstacles::{section, shipped};
 use super::show::RunReport;
 use crate::args::OverrideArgs;
 use crate::context::Context;
@@ -27,7 +27,10 @@ pub(super) async fn run(mut args: OverrideArgs, context: &Context) -> Result<Exi
 /// Says what the override does, prompts on a terminal, and sends it.
 async fn codes(args: &OverrideArgs, meant: &str, reason: &str, context: &Context) -> Result<Exit, Failure> {
     let (Context { client, output }, id) = (context, &args.action.run.run);
-    let (before, mut chosen) = tokio::try_join!(client.run(id), client.overrides(id))?;
+    let report = RunReport::fetch(id, View::default(), context).await?;
+    let before = &report.run;
+    let mut chosen = report.details.overrides.clone();
+    let mut shown = None;
     chosen.retain(|one| one.refusal.is_none() && args.codes.contains(&one.code));
     // Otherwise the daemon reports the code that it refuses.
     if args.codes.iter().all(|code| chosen.iter().any(|one| one.code == *code)) {
@@ -38,22 +41,26 @@ async fn codes(args: &OverrideArgs, meant: &str, reason: &str, context: &Context
         }
         let prompts = output.can_prompt && !args.yes;
         if confirms && prompts {
-            let report = RunReport::fetch(id, View::default(), context).await?;
             output.note(&report.render_summary(Timestamp::now(), output.notes));
         }
         if !output.json {
-            announce(&before, &chosen, context).await;
+            announce(&report, &chosen, context);
         }
         if prompts && !output.confirm(&format!("Override {}?", terminal::line(&args.codes.join(", "))))? {
             output.note(&format!("{id}: not overridden"));
             return Ok(Exit::Declined);
         }
-        if confirms && prompts && client.run(id).await?.has_warnings_beyond(&before.warning_keys()) {
-            output.note("\nthe plan has a new warning\n");
-            return Box::pin(codes(args, meant, reason, context)).await;
-        }
+        shown = prompts.then(|| Vec::from_iter(chosen.iter().map(|one| one.token.clone())));
     }
-    client.override_run(id, &args.codes, reason).await?;
+    if let Err(error) = client.override_run(id, &args.codes, reason, shown.clone()).await {
+        let now = client.overrides(id).await.unwrap_or_default();
+        let is_new = |one: &RunOverride| shown.as_ref().is_some_and(|shown| !shown.contains(&one.token));
+        if !now.iter().any(|one| args.codes.contains(&one.code) && is_new(one)) {
+            return Err(error.into());
+        }
+        output.note(&format!("\n{}\n", terminal::line(&error.to_string())));
+        return Box::pin(codes(args, meant, reason, context)).await;
+    }
     let what = format!("{} overridden", terminal::line(&args.codes.join(", ")));
     if !args.follow || before.is_final() {
         return print_result(&args.action, &what, context).await;
@@ -66,17 +73,14 @@ async fn codes(args: &OverrideArgs, meant: &str, reason: &str, context: &Context
 }
 
 /// Prints the effects, the runs that are discarded, the commits that are shipped, and the warnings that are accepted.
-async fn announce(run: &Run, chosen: &[RunOverride], Context { client, output }: &Context) {
+fn announce(report: &RunReport, chosen: &[RunOverride], Context { output, .. }: &Context) {
     output.note(section(chosen, output.notes).trim_end());
-    if chosen.iter().any(|one| one.ships) && (run.signalbox.commit.is_some() || run.commit.is_some()) {
-        match client.unapplied_commits(&run.id).await {
-            Ok(commits) if commits.commits.is_empty() => {}
-            Ok(commits) => output.note(shipped("An override", &commits, output.notes).trim_end()),
-            Err(error) => output.note(&terminal::line(&format!("cannot list the commits: {error}"))),
-        }
+    let commits = &report.details.commits;
+    if chosen.iter().any(|one| one.ships) && !commits.commits.is_empty() {
+        output.note(shipped("An override", commits, output.notes).trim_end());
     }
     if chosen.iter().any(|one| one.confirms) {
-        run.warnings().iter().for_each(|warning| output.note(&terminal::line(warning)));
+        report.run.next_step().warnings.iter().for_each(|warning| output.note(&terminal::line(warning)));
     }
 }
 
@@ -87,7 +91,7 @@ async fn policies(args: &OverrideArgs, comment: Option<&String>, context: &Conte
     let check = checks.iter().find(|check| check.actions.is_overridable).or(checks.first());
     let Some(check) = check else {
         let message = format!("{id} has no policy check that could be overridden");
-        return Err(match fetch(&context.client.run(id).await?, context).await?.first() {
+        return Err(match context.client.overrides(id).await?.first() {
             Some(other) => {
                 Failure::refused(message, format!("name a code: {}", override_command(id, &other.code)))
             }

@@ -3,15 +3,15 @@
 use std::fmt::Write as _;
 
 use apply_progress::ApplyProgress;
-use client::{Client, ClientError, LogPosition, Planned, PolicyCheck, Run, RunEvent, Stage, TaskStage};
+use client::{Client, ClientError, LogPosition, Planned, Run, Stage};
 use jiff::Timestamp;
 use review::Review;
 use review::edits::Edits;
-use wire::{NextStep, Offer, RunApprovals, RunOrigin, RunOverride, Turn, UnappliedCommits};
+use wire::{Moment, Offer, RunApprovals, RunDetails, Turn};
 
 use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
-use super::super::json_output::{RunDetails, WithUrl};
+use super::super::json_output::{RunReportJson, WithUrl};
 use super::super::next_steps::{self, Step, next_steps};
 use super::super::paint::{self, Paint};
 use super::super::review::{self as reviewing, View};
@@ -24,23 +24,13 @@ const UNREVIEWABLE: &str = "Signalbox cannot build a review of this plan";
 /// A run with the related records that `run show` displays.
 pub(crate) struct RunReport {
     pub(crate) run: Run,
-    checks: Vec<PolicyCheck>,
-    tasks: Vec<TaskStage>,
-    events: Vec<RunEvent>,
+    pub(crate) details: RunDetails,
     pub(crate) review: Option<Review>,
     edits: Option<Edits>,
     /// The plan's log, if the daemon cannot build its review.
     plan_log: Option<String>,
     view: View,
-    overrides: Vec<RunOverride>,
-    /// What an override of the order would ship.
-    commits: UnappliedCommits,
-    /// Fetched only for a plan that waits for more than the usual confirmation.
-    approvals: Option<RunApprovals>,
     progress: Option<ApplyProgress>,
-    origin: RunOrigin,
-    /// `None` if the run moved on while it was read, and had no reason to wait.
-    step: Option<NextStep>,
     url: String,
 }
 
@@ -48,12 +38,8 @@ pub(super) async fn run(id: &str, view: View, verbose: bool, context: &Context) 
     let shown = RunReport::fetch(id, view, context).await?;
     let output = context.output;
     if output.json {
-        let RunReport { run, checks, tasks, events, review, edits, progress, overrides, approvals, .. } =
-            &shown;
-        let details =
-            RunDetails::new(run, review.as_ref(), edits.as_ref(), progress.as_ref(), checks, tasks, events);
-        let details = details.with_controls(overrides, approvals.as_ref(), &shown.origin);
-        let details = details.with_next_step(shown.step.as_ref());
+        let RunReport { run, details, review, edits, progress, .. } = &shown;
+        let details = RunReportJson::new(run, details, review.as_ref(), edits.as_ref(), progress.as_ref());
         let details = details.with_review_error(shown.plan_log.as_ref().map(|_| UNREVIEWABLE));
         output.document(&WithUrl { document: details, url: &shown.url }, false)?;
     } else {
@@ -65,52 +51,21 @@ pub(super) async fn run(id: &str, view: View, verbose: bool, context: &Context) 
 impl RunReport {
     pub(crate) async fn fetch(id: &str, view: View, context: &Context) -> Result<Self, Failure> {
         let client = &context.client;
-        let (run, checks, events, planned) = tokio::try_join!(
-            client.run(id),
-            client.policy_checks(id),
-            client.run_events(id),
-            client.planned(id, &view.filter)
-        )?;
-        // Skip the request for runs without run tasks.
-        let tasks = match run.relationships.task_stages.to_many() {
-            [] => Vec::new(),
-            _ => client.task_stages(id).await?,
-        };
-        let progress = progress::fetch(client, &run).await;
+        let (run, details) = client.run_view(id).await?;
+        let (planned, progress) =
+            tokio::join!(client.planned(&run, &view.filter), progress::fetch(client, &run));
+        let planned = planned?;
         let plan_log =
             if planned == Planned::Unreviewable { Some(plan_log(client, id).await?) } else { None };
         let (review, edits) = planned.into_parts();
-        let overrides = obstacles::fetch(&run, context).await?;
-        let ships = run.signalbox.is_releasable || overrides.iter().any(|one| one.ships);
-        // The run must stay readable while its repository is not.
-        let commits = if ships { client.unapplied_commits(id).await.ok() } else { None };
-        let is_controlled = run.has_changes && !run.is_final() && !run.wait_reasons().is_empty();
-        let approvals = if is_controlled { client.approvals(id).await.ok() } else { None };
-        Ok(Self {
-            // The run may have moved on since it was read.
-            step: Some(client.next_step(id).await?)
-                .filter(|step| step.status == run.status_label())
-                .or_else(|| run.next_step().cloned()),
-            origin: client.run_origin(id).await?,
-            url: client.run_page(run.workspace_name.as_deref().unwrap_or_default(), &run.id).await?.into(),
-            run,
-            overrides,
-            approvals,
-            checks,
-            tasks,
-            events,
-            review,
-            edits,
-            plan_log,
-            view,
-            commits: commits.unwrap_or_default(),
-            progress,
-        })
+        let url = client.run_page(run.workspace_name.as_deref().unwrap_or_default(), &run.id).await?.into();
+        Ok(Self { run, details, review, edits, plan_log, view, progress, url })
     }
 
     /// Renders the summary, apply progress, error, timeline and next steps.
     fn render(&self, verbose: bool, now: Timestamp, paint: Paint) -> String {
-        let Self { run, events, .. } = self;
+        let run = &self.run;
+        let events = &self.details.timeline;
         let mut text = self.render_plan(now, paint);
         text.extend(self.progress.as_ref().map(|apply| progress::section(apply, &run.id, paint)));
         let heading = |text: &str| paint.with(paint::HEADING, text);
@@ -125,19 +80,17 @@ impl RunReport {
         if verbose {
             text += &self.render_reasons(paint);
         }
-        let mut steps = next_steps(run, self.step.as_ref());
-        if !verbose && (!run.wait_reasons().is_empty() || !self.overrides.is_empty()) {
+        let mut steps = next_steps(run);
+        if !verbose && (!run.wait_reasons().is_empty() || !self.details.overrides.is_empty()) {
             steps.push(Step {
                 command: format!("signalbox run show {} --verbose", run.id),
                 description: "see why, and the overrides",
             });
         }
         // The status and the error already say how a run ended.
-        let step = self
-            .step
-            .as_ref()
-            .filter(|step| !run.is_final() || !matches!(step.turn, Turn::Done | Turn::Problem));
-        let mut lines = step.map(|step| next_steps::sentences(step, paint)).unwrap_or_default();
+        let step = run.next_step();
+        let is_news = !run.is_final() || !matches!(step.turn, Turn::Done | Turn::Problem);
+        let mut lines = if is_news { next_steps::sentences(step, paint) } else { Vec::new() };
         lines.extend(next_steps::commands(&steps, paint));
         if !lines.is_empty() {
             let _ = writeln!(text, "\n{}\n  {}", heading("Next"), lines.join("\n  "));
@@ -156,8 +109,8 @@ impl RunReport {
                 let _ = writeln!(text, "  Waiting for {wait}\n    {remedy}");
             }
         }
-        if !self.overrides.is_empty() {
-            let _ = write!(text, "\n{}", obstacles::section(&self.overrides, paint));
+        if !self.details.overrides.is_empty() {
+            let _ = write!(text, "\n{}", obstacles::section(&self.details.overrides, paint));
         }
         text
     }
@@ -165,26 +118,35 @@ impl RunReport {
     /// Renders what precedes a prompt: the plan, and the next step unless a confirmation simply applies it. The prompt has the
     /// warnings.
     pub(crate) fn render_summary(&self, now: Timestamp, paint: Paint) -> String {
-        let step = self.step.iter().filter(|step| step.offer != Some(Offer::Apply) || !step.notes.is_empty());
-        step.fold(self.render_plan(now, paint), |text, step| {
-            format!("{text}\n{}\n", terminal::line(&step.with_notes()))
-        })
+        let step = self.run.next_step();
+        let plan = self.render_plan(now, paint);
+        if step.offer == Some(Offer::Apply) && step.notes.is_empty() {
+            return plan;
+        }
+        format!("{plan}\n{}\n", terminal::line(&step.with_notes()))
     }
 
     /// Renders the run's details, and every planned change.
     fn render_plan(&self, now: Timestamp, paint: Paint) -> String {
-        let Self { run, checks, tasks, review, origin, .. } = self;
+        let Self { run, details, review, .. } = self;
+        let RunDetails { origin, commits, task_results: results, .. } = details;
+        let checks = details.policy_check.as_slice();
         let mut text = String::new();
         let canceling = if run.is_canceling() { ", canceling" } else { "" };
         let id = paint.with(paint::HEADING, &terminal::line(&run.id));
         // Writing to a `String` cannot fail.
         let _ = writeln!(text, "{id}  {}{canceling}", paint.state(run));
         let authors =
-            self.approvals.iter().map(|approvals| &approvals.authors).find(|authors| !authors.is_empty());
+            details.approvals.iter().map(|approvals| &approvals.authors).find(|authors| !authors.is_empty());
         let others = [
             ("Authors", authors.unwrap_or(&origin.authors).join(", ")),
-            ("Approvals", self.approvals.as_ref().map(RunApprovals::progress).unwrap_or_default()),
+            ("Approvals", details.approvals.as_ref().map(RunApprovals::progress).unwrap_or_default()),
             ("Approvers", origin.approval()),
+            ("Follows", origin.follows.clone().unwrap_or_default()),
+            (
+                details.successor.as_ref().map_or("", |later| later.kind.words()),
+                details.successor.as_ref().map(|later| later.run.clone()).unwrap_or_default(),
+            ),
             ("URL", self.url.clone()),
         ];
         let others = others.map(|(name, value)| (name, terminal::line(&value)));
@@ -193,9 +155,9 @@ impl RunReport {
                 let _ = writeln!(text, "{} {value}", paint.with(paint::FAINT, &format!("{name:<11}")));
             }
         }
-        if !self.commits.commits.is_empty() {
+        if !commits.commits.is_empty() {
             let action = if run.signalbox.is_releasable { "An override" } else { "The plan" };
-            let _ = write!(text, "\n{}", shipped(action, &self.commits, paint));
+            let _ = write!(text, "\n{}", shipped(action, commits, paint));
         }
         let failed = failed_policies(checks);
         if !failed.is_empty() {
@@ -206,7 +168,6 @@ impl RunReport {
                 let _ = writeln!(text, "{}", line.trim_end());
             }
         }
-        let results: Vec<_> = tasks.iter().flat_map(|stage| &stage.results).collect();
         if !results.is_empty() {
             let _ = writeln!(text, "\n{}", paint.with(paint::HEADING, "Run tasks"));
             let width = results.iter().map(|task| task.task_name.chars().count()).max().unwrap_or(0);
@@ -244,11 +205,11 @@ async fn plan_log(client: &Client, id: &str) -> Result<String, ClientError> {
 }
 
 /// Appends the events, each with its offset from the time the run was queued.
-fn timeline(events: &[RunEvent], start: Timestamp, paint: Paint, text: &mut String) {
+fn timeline(events: &[Moment], start: Timestamp, paint: Paint, text: &mut String) {
     for event in events {
-        let since = format!("+{}", time::took(time::between(start, event.created_at)));
+        let since = format!("+{}", time::took(time::between(start, event.at)));
         let what: &str = if event.description.is_empty() { &event.action } else { &event.description };
-        let when = paint.with(paint::FAINT, &format!("{}  {since:<8}", time::exact(event.created_at)));
+        let when = paint.with(paint::FAINT, &format!("{}  {since:<8}", time::exact(event.at)));
         let _ = writeln!(text, "  {when} {}", terminal::line(what));
         if let Some(comment) = &event.comment {
             let _ = writeln!(text, "  {:33} “{}”", "", terminal::line(comment));
@@ -258,10 +219,10 @@ fn timeline(events: &[RunEvent], start: Timestamp, paint: Paint, text: &mut Stri
 
 #[cfg(test)]
 mod tests {
-    use client::{CheckedPolicy, CheckedSet, PlanOptions};
+    use client::{CheckedPolicy, CheckedSet, PlanOptions, PolicyCheck};
     use lifecycle::State;
     use serde_json::json;
-    use wire::{NullIfEmpty, RunEventAttributes, ShownVariable};
+    use wire::{NullIfEmpty, ShownVariable};
 
     use client::ResourceCounts;
 
@@ -300,11 +261,12 @@ mod tests {
             run.permissions.can_discard = true;
         });
         let at = |text: &str| text.parse::<Timestamp>().unwrap();
-        let event = |action: &'static str, description: &str, created_at, comment: Option<&str>| {
-            let description = description.to_owned();
-            let attributes = RunEventAttributes { action: action.into(), description, created_at };
-            let resource = wire::RunEvent::new("re-1", attributes);
-            RunEvent { resource, actor: None, comment: comment.map(str::to_owned) }
+        let event = |action: &'static str, description: &str, created_at, comment: Option<&str>| Moment {
+            at: created_at,
+            action: action.to_owned(),
+            description: description.to_owned(),
+            by: None,
+            comment: comment.map(str::to_owned),
         };
         let events = [
             event("queued", "Queued by operator", at("2026-01-01T00:00:00Z"), None),
@@ -340,25 +302,20 @@ mod tests {
         let review = Review::read(json.as_bytes()).ok();
         let shown = RunReport {
             run,
-            checks: vec![check],
-            tasks: Vec::new(),
-            events: events.into(),
+            details: RunDetails {
+                policy_check: Some(check),
+                timeline: events.into(),
+                overrides: vec![
+                    serde_json::from_value(json!({ "code": "policy-failed", "effect": "It continues." }))
+                        .unwrap(),
+                ],
+                ..RunDetails::default()
+            },
             review,
             edits: None,
             plan_log: None,
             view: View::default(),
-            overrides: vec![
-                serde_json::from_value(json!({ "code": "policy-failed", "effect": "It continues." }))
-                    .unwrap(),
-            ],
-            commits: Default::default(),
-            approvals: None,
             progress: None,
-            origin: RunOrigin::default(),
-            step: serde_json::from_value(
-                json!({ "turn": "you", "sentence": "A policy failed. You can override it." }),
-            )
-            .ok(),
             url: String::new(),
         };
         insta::assert_snapshot!("show", shown.render(true, at("2026-01-01T00:03:00Z"), Paint::new(false)));

@@ -55,7 +55,14 @@ pub(super) fn fields<'o>(
         ("Workspace", terminal::line(run.workspace_name.as_deref().unwrap_or_default())),
         ("Message", terminal::line(if STOCK_MESSAGES.contains(&&*run.message) { "" } else { &run.message })),
         ("Change", terminal::line(run.signalbox.change.as_deref().unwrap_or_default())),
-        ("Cause", if is_automatic { terminal::line(&origin.cause) } else { String::new() }),
+        (
+            "Cause",
+            if is_automatic || origin.follows.is_some() {
+                terminal::line(&origin.cause)
+            } else {
+                String::new()
+            },
+        ),
         ("Queued", queued),
         ("Commit", commit(run)),
         (
@@ -75,7 +82,7 @@ pub(super) fn fields<'o>(
             ),
         ),
         ("Review", pinned.and_then(|commit| commit.reviewed.as_ref()).map(reviewed).unwrap_or_default()),
-        ("Kind", kind(run)),
+        ("Kind", run.modes()),
         ("Variables", variables(run)),
         ("Targets", terminal::line(&run.options.target_addrs.join(", "))),
         ("Excludes", terminal::line(&run.signalbox.exclude_addrs.join(", "))),
@@ -142,13 +149,6 @@ pub(super) fn with_counts(status: &str, words: [&str; 4], resources: ResourceCou
     let all = std::iter::once(imports.filter(|imports| *imports > 0)).chain(counts).zip(words);
     let counted: Vec<_> = all.filter_map(|(count, word)| Some(format!("{} {word}", count?))).collect();
     format!("{status}: {}", counted.join(", "))
-}
-
-fn kind(run: &Run) -> String {
-    let facts = [(run.plan_only, "plan-only"), (run.is_destroy, "destroy")];
-    let facts = facts.into_iter().filter(|(is, _)| *is).map(|(_, name)| name);
-    let auto_apply = run.auto_apply.then_some("auto-apply");
-    facts.chain(run.options.modes()).chain(auto_apply).collect::<Vec<_>>().join(", ")
 }
 
 fn policy_check(check: &PolicyCheck) -> String {

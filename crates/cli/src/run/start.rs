@@ -38,7 +38,8 @@ pub(super) async fn run(args: &StartArgs, context: &Context) -> Result<Exit, Fai
         ..args.new_run()
     };
     let name = args.workspace.as_deref().unwrap_or("*");
-    if name.contains(['*', '?']) || !args.tag.is_empty() || args.project.is_some() {
+    let is_many = name.contains(['*', '?']) || !args.tag.is_empty() || args.project.is_some();
+    if is_many || names::means_drifted(name, context).await {
         variables
             .remarks
             .iter()

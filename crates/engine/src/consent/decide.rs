@@ -2,6 +2,7 @@
 
 use authz::Principal;
 use lifecycle::access::Action;
+use lifecycle::approvals::Change;
 use lifecycle::id::RunId;
 use lifecycle::obstacle::Obstacle;
 use lifecycle::unapplied_plan::{Confirmed, Effect, UnappliedPlan, Unconfirmable};
@@ -36,14 +37,15 @@ impl Engine {
     ) -> Result<Run, Refusal> {
         check_text("/comment", request.comment.unwrap_or_default())?;
         let action = match request.wanted {
-            Wanted::Codes(_) => Action::Read,
+            Wanted::Codes(..) => Action::Read,
             Wanted::Lift(Obstacle::Policies) => Action::OverridePolicies,
             _ => Action::Apply,
         };
         loop {
             let (run, workspace) = self.run_for(caller, run, action).await?;
             self.refuse_replaced(&run, Event::Confirm).await?;
-            let subject = self.obstructed(caller, &run, &workspace).await?;
+            let readiness = self.readiness(caller, &[(&run, &workspace)]).await?.pop().unwrap_or_default();
+            let subject = self.obstructed(caller, &run, &workspace, &readiness).await?;
             let lifted = self.lifted_by(&subject, request.wanted).await?;
             let writes = self.writes(&subject, &lifted, request).await?;
             let written = match self.context.record_together(writes).await {
@@ -69,20 +71,23 @@ impl Engine {
         match wanted {
             Wanted::Confirmation => Ok(Vec::new()),
             Wanted::Selection(selected) => {
-                self.check_selected(subject.run, &subject.readiness, selected).await?;
+                self.check_selected(subject.run, subject.readiness, &subject.caller.name(), selected).await?;
                 Ok(Vec::new())
             }
             Wanted::Lift(obstacle) => {
                 self.check_present(subject, obstacle).await?;
                 Ok(vec![obstacle])
             }
-            Wanted::Codes(codes) => {
+            Wanted::Codes(codes, shown) => {
                 let mut chosen =
                     codes.iter().map(|code| subject.find(code)).collect::<Result<Vec<_>, _>>()?;
                 chosen.sort();
                 chosen.dedup();
                 for obstacle in &chosen {
                     self.check_override(subject, *obstacle, &chosen)?;
+                }
+                if let Some(shown) = shown {
+                    self.check_shown(subject, codes, shown).await?;
                 }
                 Ok(chosen)
             }
@@ -173,17 +178,22 @@ impl Engine {
         subject: &Obstructed<'_>,
         run: &Run,
         lifted: &[Obstacle],
-        Request { comment, reason, .. }: Request<'_>,
+        Request { wanted, comment, reason }: Request<'_>,
     ) -> Result<RunWrite, Refusal> {
         let Obstructed { caller, workspace, readiness, .. } = subject;
         refuse_outdated(run, readiness)?;
         let plan =
             UnappliedPlan { state: run.state, facts: run.facts, approvals: run.approvals(), readiness };
-        let Confirmed { changes, overridden, effect } =
+        let Confirmed { mut changes, overridden, effect } =
             plan.confirm(&caller.name(), lifted).map_err(|why| match why {
                 Unconfirmable::Illegal(illegal) => Refusal::Illegal(illegal),
                 Unconfirmable::Frozen(_) => Refusal::Conflict(why.to_string()),
             })?;
+        if wanted.names_effect() && effect != Effect::Applies {
+            // Two approvals at the same moment would each be recorded as the first, and then start the apply.
+            let earlier = run.approvals().confirmations.iter().map(|one| one.by.clone());
+            changes.insert(0, Change::Follow(earlier.collect()));
+        }
         let note = |kind, action: &str, text| self.note(*caller, run, workspace, Some(kind), action, text);
         let mut notes = Vec::new();
         if !overridden.is_empty() {

@@ -6,6 +6,7 @@ pub(crate) mod auto_apply;
 pub(crate) mod confirm;
 pub(crate) mod contributors;
 mod decide;
+mod effect;
 pub(crate) mod follow;
 pub(crate) mod freezes;
 mod launch;

@@ -11,7 +11,9 @@ use lifecycle::readiness::{Blocker, Readiness};
 use lifecycle::{Event, Illegal, Stage, State, step};
 use store::{Run, Waiver, Workspace};
 
+use super::effect::{self, Effect};
 use super::request::{Request, Wanted, check_reason};
+use super::selection::{ReviewStatus, token_of};
 use crate::{Engine, PullRequestOverride, Refusal};
 
 /// An obstacle of a run that can be overridden.
@@ -29,6 +31,10 @@ pub struct Override {
     pub ships: bool,
     /// Whether it also confirms the plan.
     pub confirms: bool,
+    /// Whether it starts the apply.
+    pub applies: bool,
+    /// Identifies its effect.
+    pub token: String,
     /// The runs that it discards or cancels, oldest first.
     pub discards: Vec<Run>,
 }
@@ -38,7 +44,7 @@ pub(super) struct Obstructed<'a> {
     pub(super) caller: Principal<'a>,
     pub(super) run: &'a Run,
     pub(super) workspace: &'a Workspace,
-    pub(super) readiness: Readiness,
+    pub(super) readiness: &'a Readiness,
     codes: Vec<(&'static str, Obstacle)>,
 }
 
@@ -77,39 +83,6 @@ impl Obstructed<'_> {
             }
         })
     }
-
-    fn effect(&self, obstacle: Obstacle) -> String {
-        let blockers = || self.readiness.blockers.iter().filter(|one| Obstacle::of(one) == Some(obstacle));
-        let joined = |all: Vec<String>| all.join("; and for ");
-        let plan = self.run.plan.as_ref().map(store::PlanSummary::in_one_line).unwrap_or_default();
-        let confirms = format!("Confirms the plan ({plan}). The apply does not wait for");
-        match obstacle {
-            Obstacle::Order => format!(
-                "The run no longer waits for {}. With auto-apply, it is also applied.",
-                joined(blockers().map(ToString::to_string).collect())
-            ),
-            Obstacle::Queue => {
-                "Discards or cancels the runs ahead of this one, so that it goes first.".to_owned()
-            }
-            Obstacle::Failure => "The pull request can be merged, although this plan failed.".to_owned(),
-            Obstacle::Policies if self.run.facts.plan_only => {
-                "The pull request can be merged, although this plan failed its policies.".to_owned()
-            }
-            Obstacle::Policies => {
-                format!(
-                    "The plan ({plan}) continues in spite of its failed policies. With auto-apply, it is also applied."
-                )
-            }
-            Obstacle::Freezes | Obstacle::Fetch => {
-                format!("{confirms} {}.", joined(blockers().map(ToString::to_string).collect()))
-            }
-            Obstacle::Rules => {
-                let rules =
-                    self.readiness.unmet().map(|tally| format!("the approvals of the rule {}", tally.rule));
-                format!("{confirms} {}.", joined(rules.collect()))
-            }
-        }
-    }
 }
 
 impl Engine {
@@ -119,13 +92,35 @@ impl Engine {
         caller: Principal<'_>,
         run: &Run,
         workspace: &Workspace,
+        readiness: &Readiness,
     ) -> Result<Vec<Override>, Refusal> {
-        let subject = self.obstructed(caller, run, workspace).await?;
+        self.overrides_of(&self.obstructed(caller, run, workspace, readiness).await?).await
+    }
+
+    /// Checks that the override of each code has the effect that the user was shown.
+    pub(super) async fn check_shown(
+        &self,
+        subject: &Obstructed<'_>,
+        codes: &[String],
+        shown: &[String],
+    ) -> Result<(), Refusal> {
+        let is_changed =
+            |one: &Override| codes.iter().any(|code| code == one.code) && !shown.contains(&one.token);
+        match self.overrides_of(subject).await?.into_iter().find(is_changed) {
+            Some(changed) => Err(Refusal::Conflict(format!(
+                "the effect of overriding {} has changed since it was shown; review it again",
+                changed.code
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    async fn overrides_of(&self, subject: &Obstructed<'_>) -> Result<Vec<Override>, Refusal> {
         let all = Vec::from_iter(subject.codes.iter().map(|(_, obstacle)| *obstacle));
         let mut found = Vec::new();
         for (code, obstacle) in subject.codes.iter().copied() {
-            let checked = match self.check_override(&subject, obstacle, &all) {
-                Ok(()) if obstacle == Obstacle::Queue => self.runs_ahead(&subject, &all).await,
+            let checked = match self.check_override(subject, obstacle, &all) {
+                Ok(()) if obstacle == Obstacle::Queue => self.runs_ahead(subject, &all).await,
                 checked => checked.map(|()| Vec::new()),
             };
             let (discards, refusal) = match checked {
@@ -135,10 +130,16 @@ impl Engine {
             };
             let confirms = obstacle.confirms();
             let ships = confirms || obstacle == Obstacle::Order;
+            let Effect { words, applies } =
+                effect::of(subject.run, subject.readiness, &subject.caller.name(), obstacle);
+            let plan = ReviewStatus::of(subject.run, subject.readiness).token;
+            let stopped = Vec::from_iter(discards.iter().map(|run| run.id));
             found.push(Override {
                 code,
-                effect: subject.effect(obstacle),
-                permitted: if refusal.is_some() { self.permitted(&subject, obstacle) } else { Vec::new() },
+                token: token_of(&format!("{code} {words} {plan} {stopped:?}")),
+                effect: words,
+                applies,
+                permitted: if refusal.is_some() { self.permitted(subject, obstacle) } else { Vec::new() },
                 refusal,
                 ships,
                 confirms,
@@ -148,7 +149,7 @@ impl Engine {
         Ok(found)
     }
 
-    /// Overrides the obstacles with these codes: all of them, or none.
+    /// Overrides the obstacles with these codes: all of them, or none. `shown` has the [`Override::token`]s that the user saw.
     ///
     /// # Errors
     /// [`Refusal`] without a reason or a code, for a code that the run does not have, or if the caller may not override one.
@@ -158,13 +159,14 @@ impl Engine {
         run: RunId,
         codes: &[String],
         reason: &str,
+        shown: Option<&[String]>,
     ) -> Result<(), Refusal> {
         check_reason("/reason", reason)?;
         if codes.is_empty() {
             let detail = "name at least one code to override".to_owned();
             return Err(Refusal::Invalid { pointer: "/codes", detail });
         }
-        let request = Request { wanted: Wanted::Codes(codes), comment: None, reason: Some(reason) };
+        let request = Request { wanted: Wanted::Codes(codes, shown), comment: None, reason: Some(reason) };
         Box::pin(self.decide(caller, run, request)).await.map(drop)
     }
 
@@ -213,14 +215,14 @@ impl Engine {
         caller: Principal<'a>,
         run: &'a Run,
         workspace: &'a Workspace,
+        readiness: &'a Readiness,
     ) -> Result<Obstructed<'a>, Refusal> {
-        let readiness = self.readiness(caller, &[(run, workspace)]).await?.pop().unwrap_or_default();
         let [policies, failure] = Obstacle::FAILURES;
         let has_failed_policies = run.state == State::PolicyOverride
             || self.pull_request_override(run).await? == Some(PullRequestOverride::Possible);
         let mut codes = Vec::from_iter(has_failed_policies.then_some(policies));
         codes.extend(self.is_waivable(run).await?.then_some(failure));
-        codes.extend(Obstacle::among(&readiness));
+        codes.extend(Obstacle::among(readiness));
         Ok(Obstructed { caller, run, workspace, readiness, codes })
     }
 

@@ -15,8 +15,15 @@ pub(crate) enum Wanted<'a> {
     Selection(Selected<'a>),
     /// To lift an obstacle through the route that exists for it alone.
     Lift(Obstacle),
-    /// To lift the obstacles with these codes.
-    Codes(&'a [String]),
+    /// To lift the obstacles with these codes, if each has one of these tokens, or none are given.
+    Codes(&'a [String], Option<&'a [String]>),
+}
+
+impl Wanted<'_> {
+    /// Whether the request holds only if its effect is the one that the user was shown.
+    pub(super) const fn names_effect(self) -> bool {
+        matches!(self, Self::Selection(Selected { applies: Some(_), .. }) | Self::Codes(_, Some(_)))
+    }
 }
 
 /// A user's decision about a run.
@@ -35,6 +42,8 @@ pub struct Selected<'a> {
     pub run: RunId,
     /// The [`crate::ReviewStatus::token`] that the user was shown.
     pub token: &'a str,
+    /// Whether the user was told that the confirmation starts the apply, if they were told either.
+    pub applies: Option<bool>,
     /// Whether the user selected this plan individually, which destructive plans and warnings require.
     pub is_explicit: bool,
 }

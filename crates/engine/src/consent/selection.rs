@@ -1,7 +1,9 @@
 //! Bulk confirmation of plans that are unchanged since the user reviewed them.
 
 use authz::Principal;
+use lifecycle::confirmation::Reason;
 use lifecycle::readiness::Readiness;
+use lifecycle::unapplied_plan::UnappliedPlan;
 use store::Run;
 
 use super::request::{Selected, Wanted};
@@ -24,9 +26,21 @@ impl ReviewStatus {
             return Self::default();
         }
         let warnings: Vec<_> = readiness.warnings().map(ToString::to_string).collect();
-        let digest = store::Digest::of(format!("{} {} {warnings:?}", run.id, run.version).as_bytes());
-        Self { token: hex::encode(&digest.as_bytes()[..8]), warnings }
+        let keys = Vec::from_iter(readiness.warnings().map(Reason::key));
+        let shown = format!("{} {} {warnings:?} {keys:?} {:?}", run.id, run.version, readiness.newer_commit);
+        Self { token: token_of(&shown), warnings }
     }
+}
+
+/// A short text that identifies what a user was shown.
+pub(super) fn token_of(shown: &str) -> String {
+    hex::encode(&store::Digest::of(shown.as_bytes()).as_bytes()[..8])
+}
+
+/// Whether a confirmation by this user would start the run's apply.
+pub fn confirmation_applies(run: &Run, readiness: &Readiness, user: &str) -> bool {
+    UnappliedPlan { state: run.state, facts: run.facts, approvals: run.approvals(), readiness }
+        .would_apply(user, &[])
 }
 
 impl Engine {
@@ -47,6 +61,7 @@ impl Engine {
         &self,
         run: &Run,
         readiness: &Readiness,
+        user: &str,
         selected: Selected<'_>,
     ) -> Result<(), Refusal> {
         let refuse = |why: &str| Err(Refusal::Conflict(why.to_owned()));
@@ -58,7 +73,18 @@ impl Engine {
         }
         let ReviewStatus { token, warnings } = ReviewStatus::of(run, readiness);
         if token != selected.token {
-            return refuse("the run or its commit has changed since it was shown; review it again");
+            return refuse(
+                "the run, its commit or its warnings have changed since it was shown; review it again",
+            );
+        }
+        match (selected.applies, confirmation_applies(run, readiness, user)) {
+            (Some(false), true) => {
+                return refuse("your confirmation would now start the apply, unlike when the plan was shown");
+            }
+            (Some(true), false) => {
+                return refuse("the apply would no longer start at once, unlike when the plan was shown");
+            }
+            _ => {}
         }
         if selected.is_explicit {
             return Ok(());

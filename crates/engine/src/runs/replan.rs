@@ -5,7 +5,7 @@ use jiff::SignedDuration;
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
 use lifecycle::{Consent, RunCause, State};
-use store::{Operation, Repeated, Run, RunOptions, TriggeredBy, Workspace};
+use store::{Operation, Predecessor, Repeated, Run, RunOptions, TriggeredBy, Workspace};
 
 use super::pinning::queue_current;
 use super::queue::Submission;
@@ -31,7 +31,9 @@ impl RunRequest {
 
     /// The request for a run that takes the place of one that the daemon had queued. `cause` is phrased to follow "because".
     pub fn replacing(run: &Run, cause: &str) -> Self {
-        let mut request = Self::following(run, format!("Replaces {}, because {cause}", run.id));
+        let mut request = Self::following(run, run.options.message.clone());
+        request.options.follows =
+            Some(Box::new(Predecessor::Replaced { run: run.id, because: cause.to_owned() }));
         let first = || Repeated {
             cause: run.facts.cause,
             revision: run.pinned_key().map(str::to_owned),
@@ -129,8 +131,9 @@ impl Engine {
         workspace: &Workspace,
     ) -> Result<Run, Refusal> {
         let id = follow_up_id(run.id, run.workspace);
+        let because = format!("{} asked for a new plan", caller.name());
         if is_routine(run) {
-            let request = RunRequest::replacing(run, &format!("{} asked for a new plan", caller.name()));
+            let request = RunRequest::replacing(run, &because);
             return queue_current(
                 &self.context,
                 workspace,
@@ -139,7 +142,7 @@ impl Engine {
             )
             .await;
         }
-        let mut request = self.same_request(run, "Replaces").await?;
+        let mut request = self.same_request(run, Predecessor::Replaced { run: run.id, because }).await?;
         // An upload and an undo are planned again, and any other code is read anew.
         let is_upload = !is_from_source(run)
             && !run.facts.reuses_upload

@@ -8,7 +8,7 @@ use lifecycle::RunCause;
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
 use runner::RunDir;
-use store::{AuditEvent, PageRequest, Run, RunFilter, RunOptions, STATE_REPAIR, Workspace};
+use store::{AuditEvent, PageRequest, Predecessor, Run, RunFilter, RunOptions, STATE_REPAIR, Workspace};
 
 use super::create::Prepared;
 use crate::run_data::run_variables;
@@ -106,6 +106,7 @@ impl Engine {
         let id = RunId::generate();
         if original.options.undoes.is_none() && original.options.state_edit.is_none() {
             let mut request = request.clone();
+            request.options.follows = Some(Box::new(Predecessor::Retried { run: original.id }));
             if !request.plan_only {
                 self.refuse_undone(&original).await?;
             }
@@ -122,7 +123,10 @@ impl Engine {
     }
 
     async fn request_to_retry(&self, run: &Run, workspace: &Workspace) -> Result<RunRequest, Refusal> {
-        let mut request = RunRequest { retries: Some(run.id), ..self.same_request(run, "Retry of").await? };
+        let mut request = RunRequest {
+            retries: Some(run.id),
+            ..self.same_request(run, Predecessor::Retried { run: run.id }).await?
+        };
         self.context.omit_replaced(run, &mut request.options.plan.replace_addrs).await?;
         self.use_code_of(run, workspace, &mut request).await?;
         Ok(request)
@@ -174,8 +178,8 @@ impl Engine {
         Ok(later.into_iter().find(|other| !other.state.is_final() || has_other_code(other)))
     }
 
-    /// A request with the run's options and change, without its code. `verb` begins its message.
-    pub(super) async fn same_request(&self, run: &Run, verb: &str) -> Result<RunRequest, Refusal> {
+    /// A request with the run's message, options and change, without its code.
+    pub(super) async fn same_request(&self, run: &Run, follows: Predecessor) -> Result<RunRequest, Refusal> {
         let snapshot =
             snapshot::read(self.context.store.blobs(), &RunDir::new(&self.context.data_dir, run.id));
         let variables = match snapshot.ok().flatten() {
@@ -189,12 +193,11 @@ impl Engine {
                 run.id
             )));
         }
-        let subject =
-            String::from_iter(run.options.message.lines().next().unwrap_or_default().chars().take(200));
         let old = run.options.clone();
         Ok(RunRequest {
             options: RunOptions {
-                message: format!("{verb} {}: {subject}", run.id),
+                message: old.message,
+                follows: Some(Box::new(follows)),
                 plan: old.plan,
                 exclude_addrs: old.exclude_addrs,
                 command_line_variables: old.command_line_variables,

@@ -6,13 +6,14 @@
 mod decision;
 mod situation;
 mod step;
+mod tone;
 mod waits;
 
 pub use situation::Situation;
 pub use step::{Audience, NextStep, Offer, QUEUED, Turn};
+pub use tone::Tone;
 
 use crate::access::Action;
-use crate::catalog::{self, HELD};
 use crate::confirmation::Reason;
 use crate::readiness::Readiness;
 use crate::{Stage, State, Work};
@@ -43,14 +44,7 @@ impl NextStep {
             Situation::NeedsConfirmation => decision::confirmation_step(readiness, audience),
             Situation::Working => Self::new(Turn::Daemon, working(state)),
         };
-        let status = match situation {
-            _ if situation.is_queued() => QUEUED,
-            _ if readiness.blockers.iter().any(|blocker| catalog::is_hold(blocker.description().code)) => {
-                HELD
-            }
-            _ => readiness.label(state),
-        };
-        status.clone_into(&mut step.status);
+        situation.label(state, readiness).clone_into(&mut step.status);
         if situation.needs_decision() {
             step.notes.extend(
                 readiness.confirmations.iter().filter_map(|reason| decision::background(reason, readiness)),

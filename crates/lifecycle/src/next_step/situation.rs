@@ -1,6 +1,8 @@
 //! Selects the wait that comes first. The choice is the same for every reader.
 
+use super::step::QUEUED;
 use crate::State;
+use crate::catalog::HELD;
 use crate::readiness::{Blocker, Ending, Readiness};
 
 /// What must happen first for a run to continue.
@@ -43,6 +45,15 @@ impl<'r> Situation<'r> {
             _ if is_undecided && readiness.needs_approval() => Self::NeedsApproval,
             _ if is_undecided => Self::NeedsConfirmation,
             _ => Self::Working,
+        }
+    }
+
+    /// The status of a run in this situation, as every interface shows it.
+    pub fn label(self, state: State, readiness: &Readiness) -> &'static str {
+        match self {
+            _ if self.is_queued() => QUEUED,
+            _ if readiness.is_held() => HELD,
+            _ => readiness.label(state),
         }
     }
 

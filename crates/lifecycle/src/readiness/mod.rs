@@ -21,13 +21,20 @@ pub use snapshot::{
 use self::standing::Standing;
 use crate::State;
 use crate::approvals::{Approvals, Confirmation, Tally};
-use crate::catalog::Description;
+use crate::catalog::{self, Description};
 use crate::confirmation::Reason;
 use crate::consent::Decision;
 use crate::controls::Controls;
 
 /// Stands for the name of a workspace that the reader may not read.
 pub const HIDDEN: &str = "(hidden)";
+
+/// The status of a plan that lacks approvals.
+pub const NEEDS_APPROVAL: &str = "Needs Approval";
+/// The status of a confirmed plan that a freeze holds.
+pub const CONFIRMED_FROZEN: &str = "Confirmed, frozen";
+/// The status of a confirmed plan that waits for something else.
+pub const CONFIRMED_WAITING: &str = "Confirmed, waiting";
 
 /// Everything that keeps a run from continuing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -98,20 +105,25 @@ impl Readiness {
     /// The run's summary for lists and pages, which says who acts next.
     pub fn label(&self, state: State) -> &'static str {
         match state {
-            _ if self.is_confirmed && self.is_frozen() => "Confirmed, frozen",
+            _ if self.is_confirmed && self.is_frozen() => CONFIRMED_FROZEN,
             _ if self.is_confirmed
                 && self
                     .blockers
                     .iter()
                     .any(|one| matches!(one, Blocker::Fetch | Blocker::DownstreamUndo(..))) =>
             {
-                "Confirmed, waiting"
+                CONFIRMED_WAITING
             }
             _ if !state.waits_for_person() || state == State::PolicyOverride => state.name(),
-            _ if self.is_confirmed && !self.blockers.is_empty() => "Confirmed, waiting",
-            _ if self.needs_approval() => "Needs Approval",
+            _ if self.is_confirmed && !self.blockers.is_empty() => CONFIRMED_WAITING,
+            _ if self.needs_approval() => NEEDS_APPROVAL,
             _ => state.name(),
         }
+    }
+
+    /// Whether a failure in another workspace holds the run, so that it needs a user.
+    pub fn is_held(&self) -> bool {
+        self.blockers.iter().any(|blocker| catalog::is_hold(blocker.description().code))
     }
 
     /// Whether a freeze holds the plan.

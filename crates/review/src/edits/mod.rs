@@ -6,6 +6,7 @@
 mod display;
 mod grouper;
 mod merge;
+mod outliers;
 mod print;
 
 use schemars::JsonSchema;
@@ -13,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 pub use display::{Listed, Row};
 pub use grouper::Grouper;
+pub use outliers::Outlier;
 pub use print::{Printer, Tone};
 
 use crate::{Action, Line, StepKind, Warning};

@@ -74,8 +74,8 @@ pub use resource_change::{ChangeSource, ResourceChange, ResourceEvent, Unindexed
 pub use resources::Resources;
 pub(crate) use run::entry;
 pub use run::{
-    BY_UPLOAD, Cancel, ChosenPool, DRIFT_CHECK, FAILED_HOOK, Operation, Repeated, Run, RunOptions, SCHEDULE,
-    STATE_REPAIR, TriggeredBy, Waiting,
+    BY_UPLOAD, Cancel, ChosenPool, DRIFT_CHECK, FAILED_HOOK, Operation, Predecessor, Repeated, Run,
+    RunOptions, SCHEDULE, STATE_REPAIR, TriggeredBy, Waiting,
 };
 pub use run_filter::RunFilter;
 pub use run_results::{PlanSummary, PolicyCheckRecord, PolicyCounts};

@@ -348,6 +348,9 @@ pub struct RunOptions {
     /// The upstream run, if a run trigger queued this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub triggered_by: Option<TriggeredBy>,
+    /// The earlier run that it replaces or retries.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub follows: Option<Box<Predecessor>>,
     /// Set if the daemon queued this run to repeat an outdated plan.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repeats: Option<Box<Repeated>>,
@@ -372,6 +375,32 @@ pub struct ChosenPool {
     pub id: AgentPoolId,
     /// Its name.
     pub name: String,
+}
+
+/// An earlier run of the same workspace, whose place a run takes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum Predecessor {
+    /// The new run repeats it with the same code.
+    Retried {
+        /// The earlier run.
+        run: RunId,
+    },
+    /// The new run plans the current code and settings.
+    Replaced {
+        /// The earlier run.
+        run: RunId,
+        /// Why, phrased to follow "because".
+        because: String,
+    },
+}
+
+impl Predecessor {
+    /// The earlier run.
+    pub const fn run(&self) -> RunId {
+        let (Self::Retried { run } | Self::Replaced { run, .. }) = self;
+        *run
+    }
 }
 
 /// The first of the runs that a run repeats.

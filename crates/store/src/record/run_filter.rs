@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use lifecycle::State;
-use lifecycle::id::WorkspaceId;
+use lifecycle::id::{RunId, WorkspaceId};
 
 use super::Visibility;
 
@@ -17,16 +17,22 @@ pub struct RunFilter {
     pub workspace: Option<WorkspaceId>,
     /// Matches runs in any of the named workspaces.
     pub workspace_names: Option<Vec<String>>,
+    /// Matches the runs with these IDs.
+    pub ids: Option<Vec<RunId>>,
     /// Matches any of these states.
     pub states: Option<Vec<State>>,
     /// Matches any of these operations.
     pub operations: Option<Vec<Operation>>,
     /// Matches any of these sources.
     pub sources: Option<Vec<String>>,
+    /// Matches only drift checks, or only other runs.
+    pub drift_checks: Option<bool>,
     /// Matches runs on any of the named agent pools.
     pub agent_pools: Option<Vec<String>>,
     /// Matches runs created by this user.
     pub created_by: Option<String>,
+    /// Matches the runs that this user created, and those that the daemon created for their push or pull request.
+    pub initiator: Option<String>,
     /// Matches a prefix of the commit SHA.
     pub commit: Option<String>,
     /// Matches a substring of the ID, message, creator or commit SHA, ignoring case.

@@ -13,7 +13,9 @@ use super::visibility::push_visible;
 use super::{all, push_in, readable};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};
-use crate::record::{Operation, Page, PageRequest, PolicyCheckRecord, Run, RunFilter, Slice, Waiting, entry};
+use crate::record::{
+    DRIFT_CHECK, Operation, Page, PageRequest, PolicyCheckRecord, Run, RunFilter, Slice, Waiting, entry,
+};
 
 /// Selects the unfinished runs for [`read_entry`].
 const ENTRIES: &str = r#"SELECT seq, id, workspace, state, facts, configuration_version, change_id, created_by,
@@ -128,6 +130,15 @@ pub(crate) async fn waiting(db: &mut Db, workspaces: Option<&[WorkspaceId]>) -> 
             entry: read_entry(row)?,
         })
     }))
+}
+
+/// Returns the first runs that were queued after this one in its workspace, without drift checks.
+pub(crate) async fn later(db: &mut Db, run: &Run, limit: u32) -> Result<Vec<Run>, Error> {
+    let select =
+        query("SELECT * FROM runs WHERE workspace = $1 AND seq > $2 AND source <> $3 ORDER BY seq LIMIT $4");
+    let select =
+        select.bind(run.workspace.to_string()).bind(run.seq).bind(DRIFT_CHECK).bind(i64::from(limit));
+    Ok(readable(&select.fetch_all(db).await?, read))
 }
 
 /// Returns the runs with these IDs, in no particular order.
@@ -347,14 +358,27 @@ async fn newest(
     Ok(readable(&select.fetch_all(db).await?, read))
 }
 
+/// A pull request's author is only in the run's options, where no other member has that name.
+fn push_initiator(sql: &mut Statement, user: &str) {
+    let author = format!(r#"%"author":{}%"#, literal(&serde_json::Value::from(user).to_string()));
+    sql.push(" AND (r.created_by = ").push_bind(user.to_owned());
+    sql.push(" OR r.created_by = ").push_bind(lifecycle::access::DAEMON.to_owned());
+    sql.push(" AND (r.options LIKE ").push_bind(author).push(r" ESCAPE '\'");
+    sql.push(r#" OR r.options LIKE '%"cause":{"push":%' AND c.commit_author = "#);
+    sql.push_bind(user.to_owned()).push("))");
+}
+
 fn push_conditions(sql: &mut Statement, filter: &RunFilter, way: Strategy) {
     let RunFilter {
         visible,
         workspace,
         workspace_names,
+        ids,
         states,
         operations,
         sources,
+        drift_checks,
+        initiator,
         agent_pools,
         created_by,
         commit,
@@ -364,7 +388,7 @@ fn push_conditions(sql: &mut Statement, filter: &RunFilter, way: Strategy) {
     } = filter;
 
     let may_be_commit = search.as_ref().is_some_and(|text| text.bytes().all(|byte| byte.is_ascii_hexdigit()));
-    if commit.is_some() || may_be_commit {
+    if commit.is_some() || initiator.is_some() || may_be_commit {
         sql.push("LEFT JOIN configuration_versions c ON c.id = r.configuration_version ");
     }
     sql.push("WHERE true");
@@ -379,6 +403,9 @@ fn push_conditions(sql: &mut Statement, filter: &RunFilter, way: Strategy) {
         );
         sql.push(")");
     }
+    if let Some(ids) = ids {
+        push_in(sql.push(" AND r.id"), ids);
+    }
     if let Some(states) = states {
         push_in(sql.push(way.and("r.state")), states.iter().map(|state| state.as_str()));
     }
@@ -391,6 +418,13 @@ fn push_conditions(sql: &mut Statement, filter: &RunFilter, way: Strategy) {
     }
     if let Some(sources) = sources {
         push_in(sql.push(" AND r.source"), sources);
+    }
+    if let Some(only) = drift_checks {
+        sql.push(if *only { " AND r.source = " } else { " AND r.source <> " })
+            .push_bind(DRIFT_CHECK.to_owned());
+    }
+    if let Some(user) = initiator {
+        push_initiator(sql, user);
     }
     if let Some(names) = agent_pools {
         push_in(sql.push(" AND ").push_json_text("r.options", "agent-pool", "name"), names);

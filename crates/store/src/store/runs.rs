@@ -293,6 +293,11 @@ impl Records {
         sql::runs::slice(&mut self.snapshot().await?, filter, page).await
     }
 
+    /// Returns up to `limit` runs that were queued after this one in its workspace, oldest first, without drift checks.
+    pub async fn runs_after(&self, run: &Run, limit: u32) -> Result<Vec<Run>, Error> {
+        sql::runs::later(&mut self.reader().await?, run, limit).await
+    }
+
     /// Returns the workspace's unfinished runs, in queue order.
     pub async fn queue(&self, workspace: WorkspaceId) -> Result<Vec<queue::Entry>, Error> {
         sql::runs::queue(&mut self.reader().await?, workspace).await

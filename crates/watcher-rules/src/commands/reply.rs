@@ -72,6 +72,8 @@ pub enum Verdict {
     Planned(String),
     /// The plan was confirmed, and has this result now.
     Confirmed(String),
+    /// The confirmation was recorded, and the apply waits. This result says both.
+    Recorded(String),
     /// An approval was recorded, and the plan has this result now.
     Approved(String),
     /// The command does not cover the run, which has this result.
@@ -103,32 +105,37 @@ pub(super) fn heading(comment: &Comment) -> String {
 impl Answer {
     /// Like [`Self::render`], with links to Signalbox's comment.
     pub fn render_linking(&self, comment_url: &str) -> String {
-        self.render().replace("Signalbox's comment above", &format!("[Signalbox's comment]({comment_url})"))
+        self.render_naming(&format!("[Signalbox's comment]({comment_url})"))
     }
 
     /// The reply as Markdown. No line starts with a user's text, which GitLab could read as a quick action.
     pub fn render(&self) -> String {
+        self.render_naming("Signalbox's comment above")
+    }
+
+    /// `comment` is the text that stands for Signalbox's own comment.
+    fn render_naming(&self, comment: &str) -> String {
         match self {
             Self::Help => format!("Write one of these as the first line of a comment:\n\n{HELP}"),
-            Self::Refused(why) => format!("**Nothing was done.** {}", why.sentence()),
+            Self::Refused(why) => format!("**Nothing was done.** {}", why.sentence(comment)),
             Self::Interrupted => "**Signalbox was interrupted**, and may have done only a part of this. Check its comment above, \
                                   and repeat the command if something still waits."
                 .to_owned(),
-            Self::Plans(all) => results(all, "Nothing was planned", "Planning"),
+            Self::Plans(all) => results(all, "Nothing was planned", "Planning", comment),
             Self::Applies(all) => {
                 let has = |is_meant: fn(&Verdict) -> bool| all.iter().any(|(_, verdict)| is_meant(verdict));
-                let verb = match (has(|one| matches!(one, Verdict::Confirmed(_))), has(|one| matches!(one, Verdict::Approved(_)))) {
+                let verb = match (has(|one| matches!(one, Verdict::Confirmed(_) | Verdict::Recorded(_))), has(|one| matches!(one, Verdict::Approved(_)))) {
                     (true, true) => "Confirmed or approved",
                     (false, true) => "Approved",
                     _ => "Confirmed",
                 };
-                results(all, "Nothing was confirmed", verb)
+                results(all, "Nothing was confirmed", verb, comment)
             }
         }
     }
 }
 
-fn results(all: &[(String, Verdict)], nothing: &str, verb: &str) -> String {
+fn results(all: &[(String, Verdict)], nothing: &str, verb: &str, comment: &str) -> String {
     let mut text = match all.iter().filter(|(_, verdict)| verdict.is_success()).count() {
         0 => format!("**{nothing}.**\n\n"),
         done if done == all.len() => format!("**{verb} {}.**\n\n", text::count(done, "workspace")),
@@ -136,7 +143,7 @@ fn results(all: &[(String, Verdict)], nothing: &str, verb: &str) -> String {
     };
     let mut groups: Vec<(bool, String, Vec<&str>)> = Vec::new();
     for (name, verdict) in all {
-        let sentence = verdict.sentence();
+        let sentence = verdict.sentence(comment);
         match groups.iter_mut().find(|(_, other, _)| *other == sentence) {
             Some((.., workspaces)) => workspaces.push(name),
             None => groups.push((verdict.is_success(), sentence, vec![name])),
@@ -150,47 +157,47 @@ fn results(all: &[(String, Verdict)], nothing: &str, verb: &str) -> String {
         let _ = writeln!(text, "- {symbol} {}: {sentence}", names(workspaces.iter().copied()));
     }
     if is_long {
-        text += "\nSignalbox's comment above has the other workspaces.\n";
+        let _ = writeln!(text, "\n{comment} has the other workspaces.");
     } else if all.iter().any(|(_, verdict)| matches!(verdict, Verdict::Uncovered(Uncovered::NotWaiting, _))) {
-        text += "\nA command is not kept for later plans. Signalbox's comment above shows the next step.\n";
+        let _ = writeln!(text, "\nA command is not kept for later plans. {comment} shows the next step.");
     }
     text
 }
 
 impl Verdict {
     const fn is_success(&self) -> bool {
-        matches!(self, Self::Planned(_) | Self::Confirmed(_) | Self::Approved(_))
+        matches!(self, Self::Planned(_) | Self::Confirmed(_) | Self::Recorded(_) | Self::Approved(_))
     }
 
-    fn sentence(&self) -> String {
-        const COPY: &str = "Read Signalbox's comment above, and copy the command from there.";
+    fn sentence(&self, comment: &str) -> String {
+        let copy = format!("Read {comment}, and copy the command from there.");
         match self {
             Self::Planned(url) => format!("[the plan]({url}) is queued."),
-            Self::Confirmed(result) if result.starts_with("Confirmed") => text::sentence(result),
+            Self::Recorded(result) => text::sentence(result),
             Self::Confirmed(result) => format!("confirmed. {}", text::sentence(result)),
             Self::Approved(result) => format!("approved. {}", text::sentence(result)),
             Self::Uncovered(Uncovered::NotWaiting, result) => {
                 format!("no plan waits for you. {}", text::sentence(result))
             }
             Self::Uncovered(Uncovered::Later, _) => {
-                format!("the plan had not been shown here when you wrote this. {COPY}")
+                format!("the plan had not been shown here when you wrote this. {copy}")
             }
             Self::Uncovered(Uncovered::NotAsReviewed, result) => {
                 format!(
-                    "the plan needs a token, because it is not known to be the one that was reviewed here. {} {COPY}",
+                    "the plan needs a token, because it is not known to be the one that was reviewed here. {} {copy}",
                     text::sentence(result)
                 )
             }
             Self::Uncovered(Uncovered::Warning, result) => {
-                format!("the plan needs a token, because it has a warning. {} {COPY}", text::sentence(result))
+                format!("the plan needs a token, because it has a warning. {} {copy}", text::sentence(result))
             }
             Self::Uncovered(Uncovered::NotListed, _) => {
-                format!("the plan was not listed with this token. {COPY}")
+                format!("the plan was not listed with this token. {copy}")
             }
-            Self::Uncovered(Uncovered::NewWarning, _) => format!("the plan has a new warning. {COPY}"),
+            Self::Uncovered(Uncovered::NewWarning, _) => format!("the plan has a new warning. {copy}"),
             Self::Uncovered(Uncovered::NotNamed, _) => {
                 format!(
-                    "the plan is destructive or has a warning, so the command must name the workspace. {COPY}"
+                    "the plan is destructive or has a warning, so the command must name the workspace. {copy}"
                 )
             }
             Self::NotCounted { has_approved, is_author, result } => {
@@ -217,7 +224,7 @@ impl Verdict {
 }
 
 impl Refused {
-    fn sentence(&self) -> String {
+    fn sentence(&self, comment: &str) -> String {
         match self {
             Self::Mistake(mistake) => {
                 let problem = match mistake {
@@ -249,7 +256,7 @@ impl Refused {
                                 comment above shows what waits and which command to type."
                 .to_owned(),
             Self::Declined => "The pull request was closed without a merge.".to_owned(),
-            Self::Merged => "The pull request is merged. Signalbox's comment above shows its runs, and the next step.".to_owned(),
+            Self::Merged => format!("The pull request is merged. {comment} shows its runs, and the next step."),
             Self::UnknownWorkspace(name, known) if known.is_empty() => {
                 format!("{} is not a workspace of this pull request.", code(name))
             }
@@ -259,7 +266,7 @@ impl Refused {
                 names(known.iter().map(String::as_str))
             ),
             Self::NoWorkspace(why) => text::sentence(why),
-            Self::NothingWaits => "No plan of this pull request is waiting. When one is, Signalbox's comment above shows the command.".to_owned(),
+            Self::NothingWaits => format!("No plan of this pull request is waiting. When one is, {comment} shows the command."),
         }
     }
 }

@@ -101,9 +101,16 @@ impl Order<'_> {
             }
             match self.confirm_selected(run.id, &ReviewStatus::of(&run, &readiness).token, is_named).await {
                 Ok(()) => {
-                    let after = self.current(listed).await?.map_or(entry, |current| current.entry);
-                    let verdict =
-                        if readiness.needs_approval() { Verdict::Approved } else { Verdict::Confirmed };
+                    let now = self.current(listed).await?;
+                    let is_frozen = now
+                        .as_ref()
+                        .is_some_and(|now| now.readiness.is_confirmed && now.readiness.is_frozen());
+                    let after = now.map_or(entry, |now| now.entry);
+                    let verdict = match (readiness.needs_approval(), is_frozen) {
+                        (true, _) => Verdict::Approved,
+                        (false, true) => Verdict::Recorded,
+                        (false, false) => Verdict::Confirmed,
+                    };
                     return Ok(verdict(result(&after)));
                 }
                 Err(Refusal::Failed(error)) => return Err(error),
@@ -120,7 +127,7 @@ impl Order<'_> {
         let note = format!("By comment on pull request #{}", self.comment.number);
         let confirmation = self.watcher.engine.confirm_selected(
             self.caller(),
-            Selected { run, token, is_explicit },
+            Selected { run, token, applies: None, is_explicit },
             Some(note),
         );
         store::audited(event, Box::pin(confirmation)).await.0.map(drop)

@@ -22,7 +22,8 @@ pub(super) async fn fire(
     let (targets, request) = match entry.to {
         // Triggered runs would create again what a teardown has just destroyed.
         State::Applied if !run.facts.destroy && run.options.state_edit.is_none() => {
-            let message = format!("Triggered by the apply of {} in {}", run.id, workspace.name);
+            // Not every reader of the triggered run may know this workspace. Its cause names it for those who may.
+            let message = "Triggered by an upstream apply".to_owned();
             let mut targets = targets(context, workspace).await?;
             if run.plan.as_ref().is_some_and(|plan| plan.may_change_outputs()) {
                 let registry = context.repositories().registry().await?;

@@ -5,7 +5,8 @@ use axum::response::{Redirect, Response};
 use client::{Client, DEFAULT_TRIGGERS, Scope, TRIGGERS};
 use wire::{Notification, NotificationSettings, Patch};
 
-use crate::form::{Deletion, Field, FormPage, Submitted, edited, require_editable};
+use crate::fields::Submitted;
+use crate::form::{Deletion, Field, FormPage, edited, require_editable};
 use crate::problem::Result;
 use crate::session::CurrentUser;
 use crate::workspace_head::{ItemPath, WorkspaceHeader};
@@ -31,10 +32,16 @@ fn fields(notification: Option<&Notification>) -> Vec<Field> {
     fields
 }
 
-fn settings(submitted: &Submitted, is_new: bool) -> NotificationSettings {
+fn settings(submitted: &Submitted, current: Option<&Notification>) -> NotificationSettings {
+    let is_new = current.is_none();
     let names = TRIGGERS.map(|(name, _)| name);
     let sets_triggers = is_new || names.iter().any(|name| !submitted.toggled(name).is_kept());
-    let triggers = names.into_iter().filter(|name| submitted.is_checked(name)).map(str::to_owned).collect();
+    // The list is sent whole, so an event that the user left alone keeps its current value.
+    let is_sent = |name: &&str| match current.filter(|_| submitted.toggled(name).is_kept()) {
+        Some(current) => current.triggers.iter().any(|own| own == name),
+        None => submitted.is_checked(name),
+    };
+    let triggers = names.into_iter().filter(is_sent).map(str::to_owned).collect();
     NotificationSettings {
         name: submitted.changed("name"),
         destination_type: submitted.changed("destination-type"),
@@ -52,7 +59,7 @@ fn settings(submitted: &Submitted, is_new: bool) -> NotificationSettings {
 async fn form(
     visitor: &CurrentUser,
     place: &ItemPath,
-) -> Result<(Client, WorkspaceHeader, Option<String>, FormPage)> {
+) -> Result<(Client, WorkspaceHeader, Option<Notification>, FormPage)> {
     let (client, frame, head) = WorkspaceHeader::of(visitor, &place.workspace, "settings").await?;
     head.require_admin("change this workspace's notifications")?;
     let all = client.notifications(&Scope::Workspace(head.workspace.id.clone())).await?;
@@ -65,7 +72,7 @@ async fn form(
     });
     let title = if found.is_some() { "Edit notification" } else { "New notification" };
     let form = FormPage::new(frame, title, head.link_to_tab(), fields(found.as_ref())).deletion(deletion);
-    Ok((client, head, found.map(|one| one.id), form))
+    Ok((client, head, found, form))
 }
 
 pub(super) async fn edit(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Response> {
@@ -77,10 +84,12 @@ pub(super) async fn save(
     Path(place): Path<ItemPath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let (client, head, id, form) = form(&visitor, &place).await?;
+    let (client, head, found, form) = form(&visitor, &place).await?;
     let scope = Scope::Workspace(head.workspace.id.clone());
-    let saved = client.save_notification(&scope, id.as_deref(), &settings(&submitted, id.is_none())).await;
-    form.finish(&submitted, saved.map(|_| head.tab_path()))
+    let settings = settings(&submitted, found.as_ref());
+    let id = found.as_ref().map(|one| one.id.as_str());
+    let save = async { client.save_notification(&scope, id, &settings).await.map(|_| head.tab_path()) };
+    form.finish(&submitted, save).await
 }
 
 pub(super) async fn delete(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Redirect> {

@@ -6,7 +6,8 @@ use axum::response::{Html, Response};
 use client::{Client, Grant, Scope, Workspace};
 use wire::Notification;
 
-use crate::form::{Field, FormPage, Submitted, lines};
+use crate::fields::Submitted;
+use crate::form::{Field, FormPage, invalid, lines};
 use crate::frame::{Layout, page};
 use crate::problem::{Result, unless_hidden};
 use crate::session::CurrentUser;
@@ -57,11 +58,13 @@ pub(super) async fn save_tags(
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
     let (client, head, form) = tags_form(&visitor, &place).await?;
-    let saved = match submitted.changed("tags").apply(None) {
-        Some(tags) => client.set_tags(&head.workspace, &lines(&tags)).await,
-        None => Ok(()),
+    let save = async {
+        if let Some(tags) = submitted.changed("tags").apply(None) {
+            client.set_tags(&head.workspace, &lines(&tags)).await?;
+        }
+        Ok(head.tab_path())
     };
-    form.finish(&submitted, saved.map(|()| head.tab_path()))
+    form.finish(&submitted, save).await
 }
 
 async fn deletion_form(
@@ -95,8 +98,11 @@ pub(super) async fn delete(
 ) -> Result<Response> {
     let (client, head, form) = deletion_form(&visitor, &place).await?;
     if submitted.text("confirmation").trim() != head.workspace.name {
-        return form.refuse(&submitted, format!("The name does not match. Type {}.", head.workspace.name));
+        return Err(invalid(format!("The name does not match. Type {}.", head.workspace.name)));
     }
-    let deleted = client.delete_workspace(&head.workspace.id, submitted.is_checked("force")).await;
-    form.finish(&submitted, deleted.map(|()| format!("/app/{}/workspaces", place.organization)))
+    let delete = async {
+        client.delete_workspace(&head.workspace.id, submitted.is_checked("force")).await?;
+        Ok(format!("/app/{}/workspaces", place.organization))
+    };
+    form.finish(&submitted, delete).await
 }

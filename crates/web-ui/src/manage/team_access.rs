@@ -4,7 +4,8 @@ use axum::extract::{Form, Path};
 use axum::response::{Redirect, Response};
 use client::{ACCESS_LEVELS, Client};
 
-use crate::form::{Deletion, Field, FormPage, NEW, Submitted, edited};
+use crate::fields::Submitted;
+use crate::form::{Deletion, Field, FormPage, NEW, edited};
 use crate::problem::Result;
 use crate::session::CurrentUser;
 use crate::workspace_head::{ItemPath, WorkspaceHeader};
@@ -49,17 +50,17 @@ pub(super) async fn save(
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
     let (client, head, form) = form(&visitor, &place).await?;
-    let saved = if place.id == NEW {
-        client
-            .grant_access(&head.workspace.id, &submitted.text("team"), &submitted.text("access"))
-            .await
-            .map(drop)
-    } else if let Some(level) = submitted.changed("access").apply(None) {
-        client.update_access(&place.id, &level).await.map(drop)
-    } else {
-        Ok(())
+    let save = async {
+        if place.id == NEW {
+            client
+                .grant_access(&head.workspace.id, &submitted.text("team"), &submitted.text("access"))
+                .await?;
+        } else if let Some(level) = submitted.changed("access").apply(None) {
+            client.update_access(&place.id, &level).await?;
+        }
+        Ok(head.tab_path())
     };
-    form.finish(&submitted, saved.map(|()| head.tab_path()))
+    form.finish(&submitted, save).await
 }
 
 pub(super) async fn revoke(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Redirect> {

@@ -7,7 +7,8 @@ use serde::Deserialize;
 use wire::{Variable, VariableSettings};
 
 use super::variable_set::{self, SetPath};
-use crate::form::{Deletion, Field, FormPage, Submitted, edited};
+use crate::fields::Submitted;
+use crate::form::{Deletion, Field, FormPage, edited, invalid};
 use crate::frame::Layout;
 use crate::problem::Result;
 use crate::session::CurrentUser;
@@ -69,6 +70,7 @@ impl Target {
         let text = |of: fn(&Variable) -> &str| variable.map_or("", of);
         let categories = [("terraform", "Terraform variable"), ("env", "Environment variable")];
         let value = Field::area("value", "Value", text(|one| one.value.as_deref().unwrap_or_default()))
+            .private()
             .secret(is_sensitive)
             .help(if self.was_sensitive() {
                 "Sensitive. Leave it empty to keep the current value."
@@ -99,7 +101,9 @@ impl Target {
 
 pub(super) async fn edit(visitor: CurrentUser, Path(place): Path<VariablePath>) -> Result<Response> {
     let (frame, target) = Target::of(&visitor, place).await?;
-    target.form(frame, target.was_sensitive()).show()
+    let becomes_sensitive =
+        visitor.outcome.refused.as_ref().is_some_and(|(_, fields)| fields.is_checked("sensitive"));
+    target.form(frame, target.was_sensitive() || becomes_sensitive).show()
 }
 
 pub(super) async fn save(
@@ -113,7 +117,7 @@ pub(super) async fn save(
     let id = target.variable.as_ref().map(|variable| variable.id.as_str());
     // After an error the secret field is empty, and saving again must not store that.
     if is_sensitive && id.is_none() && submitted.text("value").is_empty() {
-        return form.refuse(&submitted, "Value: a sensitive variable needs a value");
+        return Err(invalid("Value: a sensitive variable needs a value"));
     }
     let settings = VariableSettings {
         key: submitted.changed("key").map(|key| key.trim().to_owned()),
@@ -123,8 +127,10 @@ pub(super) async fn save(
         category: submitted.changed("category"),
         hcl: submitted.toggled("hcl"),
     };
-    let saved = target.client.save_variable(&target.owner, id, &settings).await;
-    form.finish(&submitted, saved.map(|_| target.parent.1.clone()))
+    let save = async {
+        target.client.save_variable(&target.owner, id, &settings).await.map(|_| target.parent.1.clone())
+    };
+    form.finish(&submitted, save).await
 }
 
 pub(super) async fn delete(visitor: CurrentUser, Path(place): Path<VariablePath>) -> Result<Redirect> {

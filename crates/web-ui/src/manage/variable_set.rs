@@ -7,7 +7,8 @@ use client::{AttachedSet, Client, Scope, VariableOwner};
 use serde::Deserialize;
 use wire::{Variable, VariableSet, VariableSetSettings};
 
-use crate::form::{Deletion, Field, FormPage, NEW, Submitted, require, require_editable};
+use crate::fields::Submitted;
+use crate::form::{Deletion, Field, FormPage, NEW, invalid, require, require_editable};
 use crate::frame::{Layout, page};
 use crate::problem::{Result, unless_hidden};
 use crate::session::CurrentUser;
@@ -126,8 +127,12 @@ pub(super) async fn save(
         global: submitted.toggled("global"),
         priority: submitted.toggled("priority"),
     };
-    let saved = client.save_variable_set(Some(place.set.as_str()).filter(|id| *id != NEW), &settings).await;
-    form.finish(&submitted, saved.map(|set| SetPath { set: set.id, ..place }.path()))
+    let save = async {
+        let saved =
+            client.save_variable_set(Some(place.set.as_str()).filter(|id| *id != NEW), &settings).await?;
+        Ok(format!("{}/{}", list_path(&place.organization), saved.id))
+    };
+    form.finish(&submitted, save).await
 }
 
 pub(super) async fn delete(visitor: CurrentUser, Path(place): Path<SetPath>) -> Result<Redirect> {
@@ -175,9 +180,12 @@ pub(super) async fn attach(
         ("workspace", workspace.map(|workspace| Scope::Workspace(workspace.resource.id)))
     };
     let Some(scope) = scope else {
-        return form.refuse(&submitted, format!("There is no {noun} named {name}."));
+        return Err(invalid(format!("There is no {noun} named {name}.")));
     };
-    form.finish(&submitted, client.attach_variable_set(&place.set, &scope).await.map(|()| place.path()))
+    form.finish(&submitted, async {
+        client.attach_variable_set(&place.set, &scope).await.map(|()| place.path())
+    })
+    .await
 }
 
 pub(super) async fn detach(

@@ -5,7 +5,8 @@ use axum::response::Response;
 use client::{Client, Workspace};
 use wire::{Patch, Project, VcsRepoSettings, WorkspaceSettings};
 
-use crate::form::{Field, FormPage, Submitted, lines, require};
+use crate::fields::Submitted;
+use crate::form::{Field, FormPage, lines, require};
 use crate::frame::Layout;
 use crate::problem::Result;
 use crate::session::CurrentUser;
@@ -124,11 +125,11 @@ pub(super) async fn create(
 ) -> Result<Response> {
     let (client, form) = creation_form(&visitor, &organization).await?;
     let project = Some(submitted.text("project")).filter(|id| !id.is_empty());
-    let created = client.create_workspace(&settings(&submitted), project.as_deref(), &[]).await;
-    form.finish(
-        &submitted,
-        created.map(|workspace| format!("/app/{organization}/workspaces/{}", workspace.name)),
-    )
+    let create = async {
+        let created = client.create_workspace(&settings(&submitted), project.as_deref(), &[]).await?;
+        Ok(format!("/app/{organization}/workspaces/{}", created.name))
+    };
+    form.finish(&submitted, create).await
 }
 
 async fn edit_form(
@@ -156,10 +157,10 @@ pub(super) async fn update(
 ) -> Result<Response> {
     let (client, head, form) = edit_form(&visitor, &place).await?;
     let project = submitted.changed("project").apply(None);
-    let updated =
-        client.update_workspace(&head.workspace.id, &settings(&submitted), project.as_deref()).await;
-    form.finish(
-        &submitted,
-        updated.map(|now| format!("/app/{}/workspaces/{}/settings", place.organization, now.name)),
-    )
+    let update = async {
+        let now =
+            client.update_workspace(&head.workspace.id, &settings(&submitted), project.as_deref()).await?;
+        Ok(format!("/app/{}/workspaces/{}/settings", place.organization, now.name))
+    };
+    form.finish(&submitted, update).await
 }

@@ -1,8 +1,9 @@
-//! Confirms, discards, cancels or retries a selection. Each run has its own audit entry.
+//! Confirms, overrides, discards, cancels or retries a selection. Each run has its own audit entry.
 
 use engine::{DECIDED_AT_ONCE, Refusal, Selected};
 use futures::{FutureExt as _, StreamExt as _};
 use lifecycle::id::RunId;
+use lifecycle::obstacle::POLICY_FAILED;
 use store::{AuditEvent, AuditResource, Run};
 use wire::{ChangeDecision, DecisionResult, RetryResult, SelectedRun};
 
@@ -13,6 +14,8 @@ use crate::selection::Selection;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verb {
     Confirm,
+    /// Overrides the failed policies.
+    Override,
     Discard,
     Cancel,
 }
@@ -33,8 +36,11 @@ async fn all(
     verb: Verb,
     comment: &Option<String>,
 ) -> Result<Vec<DecisionResult>> {
-    let ids =
-        Vec::from_iter(runs.iter().filter(|_| verb != Verb::Confirm).filter_map(|run| run.id.parse().ok()));
+    let ids = Vec::from_iter(
+        runs.iter()
+            .filter(|_| matches!(verb, Verb::Discard | Verb::Cancel))
+            .filter_map(|run| run.id.parse().ok()),
+    );
     let _withheld = on.reader.api.engine().withhold(on.reader.user.principal(), &ids).await?;
     // An apply that ends before the runs that wait for it are stopped would release them.
     let mut executing = on.reader.api.store().runs_with(&ids).await?;
@@ -135,8 +141,9 @@ pub(super) fn audit_event(on: &InChange, route: &str, target: String, run: Optio
 
 /// The entry for an action that a single run has a route for.
 pub(super) fn audit_action(on: &InChange, run: RunId, action: &str) -> AuditEvent {
-    let route = format!("/api/v2/runs/{{run}}/actions/{action}");
-    audit_event(on, &route, format!("/api/v2/runs/{run}/actions/{action}"), Some(run))
+    let api = if action == "override" { "/api/signalbox/v1" } else { "/api/v2" };
+    let route = format!("{api}/runs/{{run}}/actions/{action}");
+    audit_event(on, &route, format!("{api}/runs/{run}/actions/{action}"), Some(run))
 }
 
 async fn decide(
@@ -149,6 +156,7 @@ async fn decide(
     let Run { id, state, .. } = member(on, selected).await?;
     let action = match verb {
         Verb::Confirm => "apply",
+        Verb::Override => "override",
         Verb::Cancel if state.execution().is_some() => "cancel",
         Verb::Discard | Verb::Cancel => "discard",
     };
@@ -156,8 +164,18 @@ async fn decide(
     let decision = async {
         match verb {
             Verb::Confirm => {
-                let selected = Selected { run: id, token: &selected.token, is_explicit: selected.explicit };
+                let selected = Selected {
+                    run: id,
+                    token: &selected.token,
+                    applies: selected.applies,
+                    is_explicit: selected.explicit,
+                };
                 engine.confirm_selected(user, selected, comment).await.map(drop)
+            }
+            Verb::Override => {
+                let shown = std::slice::from_ref(&selected.token);
+                let reason = comment.unwrap_or_default();
+                engine.override_run(user, id, &[POLICY_FAILED.to_owned()], &reason, Some(shown)).await
             }
             Verb::Discard => engine.discard_in_change(user, id, comment).await,
             Verb::Cancel => engine.stop_in_change(user, id, comment).await,

@@ -1,6 +1,9 @@
 //! Reads and groups the plans of a change, within limits on memory.
 
+use std::collections::HashMap;
+
 use futures::{FutureExt as _, StreamExt as _};
+use lifecycle::RunCause;
 use review::edits::{self, Edits};
 use review::group::{self, Group};
 use review::{Filter, PlanDiff};
@@ -53,7 +56,12 @@ pub(super) async fn group(
     runs: &[(&Run, &Workspace)],
     rows: &mut [ChangeRun],
     wanted: &Wanted,
-) -> (Vec<Group>, Option<Edits>) {
+) -> Result<(Vec<Group>, Option<Edits>), store::Error> {
+    let is_check = |run: &Run| run.facts.cause == RunCause::DriftCheck;
+    let ignored = match runs.iter().any(|(run, _)| is_check(run)) {
+        true => api.watcher().ignored_drift(None).await?,
+        false => HashMap::new(),
+    };
     let has_changes =
         |run: &Run| run.state.waits_for_person() || run.plan.as_ref().is_some_and(|plan| plan.has_changes);
     // A plan without changes can still have warnings.
@@ -71,12 +79,16 @@ pub(super) async fn group(
         Groupers { wanted, groups: group::Grouper::new(MAX_BYTES), edits: edits::Grouper::default() };
     while let Some((index, plan)) = read.next().await {
         let (row, has_changes) = (&mut rows[index], has_changes(runs[index].0));
-        let added = plan.ok().flatten().ok_or(NotShown::Unreadable).and_then(|plan| {
+        let added = plan.ok().flatten().ok_or(NotShown::Unreadable).and_then(|mut plan| {
+            let run = runs[index].0;
+            if let Some(patterns) = ignored.get(&run.workspace).filter(|_| is_check(run)) {
+                row.ignored = plan.remove_ignored(patterns);
+            }
             row.destructive |= plan.is_destructive();
             groupers.add(index, plan, has_changes)
         });
         row.warnings.extend(added.err().filter(|_| has_changes).map(|why| why.to_string()));
         tokio::task::coop::consume_budget().await;
     }
-    (groupers.groups.finish(), wanted.edits.as_ref().map(|_| groupers.edits.finish()))
+    Ok((groupers.groups.finish(), wanted.edits.as_ref().map(|_| groupers.edits.finish())))
 }

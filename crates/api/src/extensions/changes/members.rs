@@ -33,6 +33,18 @@ pub(super) async fn of(InChange { reader, organization, id, .. }: &InChange) -> 
             (None, runs)
         }
         Selection::Failed => (None, failed(reader, *organization).await?),
+        Selection::Drifted => {
+            let checks = reader.api.watcher().assessments(None).await?.into_values();
+            let drifted = checks.filter(|check| check.result.as_ref().is_ok_and(|found| !found.is_clean()));
+            (
+                None,
+                store
+                    .runs_with(&Vec::from_iter(drifted.map(|check| check.run)))
+                    .await?
+                    .into_values()
+                    .collect(),
+            )
+        }
         Selection::Runs(ids) => (None, store.runs_with(ids).await?.into_values().collect()),
     };
     let first = outline.as_ref().map(|outline| outline.first.workspace);

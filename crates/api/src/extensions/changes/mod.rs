@@ -4,6 +4,7 @@ mod decide;
 mod groups;
 mod members;
 mod read;
+mod rows;
 mod undo;
 
 use self::decide::Verb;
@@ -24,6 +25,10 @@ pub(super) fn operations() -> Vec<Operation> {
             .summary("Confirms the selected plans, with a permission check and a result for each.")
             .unaudited(EACH)
             .to(|on, request| decide::selected(on, request, Verb::Confirm)),
+        post("/api/signalbox/v1/organizations/{organization}/changes/{change}/actions/override", Visible)
+            .summary("Overrides the failed policies of the selected plans, with a result for each. The comment is the reason.")
+            .unaudited(EACH)
+            .to(|on, request| decide::selected(on, request, Verb::Override)),
         post("/api/signalbox/v1/organizations/{organization}/changes/{change}/actions/discard", Visible)
             .summary("Discards the selected runs, with a permission check and a result for each.")
             .unaudited(EACH)

@@ -2,26 +2,28 @@
 
 use std::collections::HashMap;
 
-use engine::ReviewStatus;
+use lifecycle::State;
 use lifecycle::access::DAEMON;
 use lifecycle::id::{ChangeId, OrganizationId};
-use lifecycle::readiness::Readiness;
-use lifecycle::{State, wire as status};
-use store::{ChangeOutline, PolicyCounts, Run, Workspace};
+
+use store::{ChangeOutline, Run, Workspace};
 use wire::{
-    ChangeCause, ChangeList, ChangeReview, ChangeRun, ChangeSummary, Dependency, RunState, StateCount,
+    ChangeCause, ChangeList, ChangeReview, ChangeRun, ChangeSummary, Dependency, RunState, StateCount, Tone,
     UndoneBy,
 };
 
+use super::super::remedies;
 use super::groups::{Wanted, group};
 use super::members::{self, Members};
+use super::rows;
 use crate::document::commit::pull_request;
-use crate::document::run::{first_line, plan_counts, title, wait_reasons};
-use crate::jsonapi::{ApiError, Parameter, Result, User};
+use crate::document::run::first_line;
+use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::{Action, AuthorizedRequest, InChange, InOrganization, Plain};
 use crate::plan_diffs;
 use crate::reader::Reader;
 use crate::selection::Selection;
+use crate::standing::{Detail, Examined};
 
 pub(super) const LIST_PARAMETERS: [Parameter; 2] = [
     Parameter::new("page[number]", "The page number, starting at 1."),
@@ -48,11 +50,11 @@ pub(super) async fn list(
     let visible = reader.visible_of(found.items.iter().map(|change| change.first.workspace)).await?;
     let mut changes = Vec::new();
     for change in found.items.iter().filter(|change| visible.contains_key(&change.first.workspace)) {
-        // Only a waiting plan can have a label other than its state's name.
-        let has_waiting_plan = change.states.iter().any(|(state, _)| state.has_waiting_plan());
-        let summary = match has_waiting_plan || destroys_deleted_root(&change.first) {
+        // Only an unfinished run can have a label other than its state's name.
+        let is_unfinished = change.states.iter().any(|(state, _)| !state.is_final());
+        let summary = match is_unfinished || destroys_deleted_root(&change.first) {
             true => Box::pin(summary_of_runs(&reader, id, change)).await?,
-            false => summary(change, &[], []),
+            false => summary(change, &[], Vec::new()),
         };
         changes.push(ChangeSummary { undone: undone(&reader, change.id).await?, ..summary });
     }
@@ -71,12 +73,16 @@ async fn summary_of_runs(
     change: &ChangeOutline,
 ) -> Result<ChangeSummary> {
     let found = reader.api.store().change_with_runs(change.id, &reader.user.visible(organization)).await?;
-    let Some((outline, runs)) = found else { return Ok(summary(change, &[], [])) };
+    let Some((outline, runs)) = found else { return Ok(summary(change, &[], Vec::new())) };
     let workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
     let runs: Vec<_> = runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
-    let plans = Vec::from_iter(runs.iter().copied().filter(|(run, _)| run.state.has_waiting_plan()));
-    let readiness = reader.api.engine().readiness(reader.user.principal(), &plans).await?;
-    Ok(summary(&outline, &runs, plans.iter().map(|(run, _)| run.state).zip(&readiness)))
+    let unfinished = Vec::from_iter(runs.iter().copied().filter(|(run, _)| !run.state.is_final()));
+    let examined = reader.examine(&unfinished, Detail::Brief).await?;
+    Ok(summary(
+        &outline,
+        &runs,
+        unfinished.iter().zip(&examined).map(|((run, _), one)| label(run, one)).collect(),
+    ))
 }
 
 pub(super) async fn review(on: InChange, ask: AuthorizedRequest) -> Result<Plain<ChangeReview>> {
@@ -113,12 +119,16 @@ pub(super) async fn review(on: InChange, ask: AuthorizedRequest) -> Result<Plain
     let mut runs: Vec<_> =
         runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
     runs.sort_by_key(|(run, workspace)| (goes_back(run), place(run).0, &workspace.name, run.seq));
-    let readiness = engine.readiness(reader.user.principal(), &runs).await?;
-    let mut rows: Vec<_> = runs
-        .iter()
-        .zip(&readiness)
-        .map(|((run, workspace), readiness)| row(&reader.user, run, workspace, readiness, place(run).clone()))
-        .collect();
+    let examined = reader.examine(&runs, Detail::Brief).await?;
+    let mut rows = Vec::with_capacity(runs.len());
+    for ((run, workspace), examined) in runs.iter().zip(&examined) {
+        let (level, depends_on) = place(run).clone();
+        let mut row = ChangeRun { level, depends_on, ..rows::of(reader, run, workspace, examined).await? };
+        if with_edits && row.policies.is_some() {
+            row.policies = rows::named_policies(reader, run).await?.or(row.policies);
+        }
+        rows.push(row);
+    }
     let undecided = reader
         .api
         .store()
@@ -128,18 +138,21 @@ pub(super) async fn review(on: InChange, ask: AuthorizedRequest) -> Result<Plain
         rows.iter_mut().zip(&runs).filter(|(_, (run, _))| undecided.contains(&run.id))
     {
         row.can_discard = reader.user.access(workspace).allows(Action::Discard);
+        row.can_cancel = row.can_discard;
     }
+    let labels = Vec::from_iter(runs.iter().zip(&examined).map(|((run, _), one)| label(run, one)));
+    let readiness = Vec::from_iter(examined.into_iter().map(|one| one.readiness));
     let is_settled = Box::pin(engine.are_settled(&runs, &readiness, followed_up)).await?;
-    let (groups, edits) = group(&reader.api, &runs, &mut rows, &wanted).await;
-    let examined = runs.iter().map(|(run, _)| run.state).zip(&readiness);
+    let (groups, edits) = group(&reader.api, &runs, &mut rows, &wanted).await?;
     let summary = match &outline {
         Some(outline) => {
             let undone = undone(reader, outline.id).await?;
-            ChangeSummary { undone, ..summary(outline, &runs, examined) }
+            ChangeSummary { undone, ..summary(outline, &runs, labels) }
         }
-        None => summary_of_selection(&on, &runs, examined),
+        None => summary_of_selection(&on, &runs, labels),
     };
-    Ok(Plain(ChangeReview { summary, runs: rows, groups, edits, is_settled }))
+    let remedies = remedies::of(reader, &runs, summary.undone.is_some());
+    Ok(Plain(ChangeReview { summary, runs: rows, groups, edits, is_settled, remedies }))
 }
 
 fn flag(ask: &AuthorizedRequest, name: &'static str, default: bool) -> Result<bool> {
@@ -181,26 +194,34 @@ pub(super) async fn dependencies(
     Ok(Plain(named.collect()))
 }
 
-/// Counts the runs by their labels, in the order of their states. `examined` are the runs whose readiness is known.
-fn counts<'a>(
-    states: &[(State, u64)],
-    examined: impl IntoIterator<Item = (State, &'a Readiness)>,
-) -> Vec<StateCount> {
-    let mut labeled =
-        Vec::from_iter(examined.into_iter().map(|(state, readiness)| (state, readiness.label(state))));
-    labeled.sort_by_key(|(_, label)| *label);
+fn label(run: &Run, examined: &Examined) -> StateCount {
+    StateCount {
+        state: RunState::Known(run.state),
+        name: examined.step.status.clone(),
+        tone: examined.tone,
+        runs: 1,
+    }
+}
+
+/// Counts the runs by their labels, in the order of their states. A run that has none among `labels` gets its state's name.
+fn counts(states: &[(State, u64)], mut labels: Vec<StateCount>) -> Vec<StateCount> {
+    labels.sort_by(|one, other| one.name.cmp(&other.name));
     let mut counts: Vec<StateCount> = Vec::new();
     for (state, total) in
         State::all().into_iter().filter_map(|state| states.iter().copied().find(|one| one.0 == state))
     {
-        let labels = labeled.iter().filter(|one| one.0 == state).map(|(_, label)| (*label, 1));
-        let others = total.checked_sub(labels.clone().count() as u64).filter(|others| *others > 0);
-        for (name, runs) in others.map(|others| (state.name(), others)).into_iter().chain(labels) {
-            match counts.iter_mut().find(|count| count.name == name) {
-                Some(count) => count.runs += runs,
-                None => {
-                    counts.push(StateCount { state: RunState::Known(state), name: name.to_owned(), runs })
-                }
+        let own = Vec::from_iter(labels.extract_if(.., |label| label.state == RunState::Known(state)));
+        let others =
+            total.checked_sub(own.len() as u64).filter(|others| *others > 0).map(|runs| StateCount {
+                state: RunState::Known(state),
+                name: state.name().to_owned(),
+                tone: Tone::of_state(state),
+                runs,
+            });
+        for label in others.into_iter().chain(own) {
+            match counts.iter_mut().find(|count| count.name == label.name) {
+                Some(count) => count.runs += label.runs,
+                None => counts.push(label),
             }
         }
     }
@@ -212,10 +233,10 @@ fn destroys_deleted_root(run: &Run) -> bool {
     run.facts.destroy && run.created_by == DAEMON
 }
 
-fn summary<'a>(
+fn summary(
     ChangeOutline { id, first, states }: &ChangeOutline,
     runs: &[(&Run, &Workspace)],
-    examined: impl IntoIterator<Item = (State, &'a Readiness)>,
+    labels: Vec<StateCount>,
 ) -> ChangeSummary {
     let all = std::iter::once(first).chain(runs.iter().map(|(run, _)| *run));
     let first = all.filter(|run| !destroys_deleted_root(run)).min_by_key(|run| run.seq).unwrap_or(first);
@@ -230,25 +251,26 @@ fn summary<'a>(
             (.., Some(_)) => ChangeCause::Other,
             _ => ChangeCause::Command,
         },
-        title: title(first),
+        title: first_line(&first.options.message),
         created_by: first.created_by.clone(),
         created_at: first.created_at,
         commit: commit.map(|commit| commit.sha.clone()).or_else(|| first.options.deleted_in.clone()),
         pull_request: link.map(pull_request),
-        states: counts(states, examined),
+        states: counts(states, labels),
         undone: None,
     }
 }
 
-fn summary_of_selection<'a>(
+fn summary_of_selection(
     on: &InChange,
     runs: &[(&Run, &Workspace)],
-    examined: impl IntoIterator<Item = (State, &'a Readiness)>,
+    labels: Vec<StateCount>,
 ) -> ChangeSummary {
     let count = |state| (state, runs.iter().filter(|(run, _)| run.state == state).count() as u64);
     let title = match on.id {
         Selection::Waiting => "Waiting plans",
         Selection::Failed => "Failed runs",
+        Selection::Drifted => "Drift",
         Selection::Change(_) | Selection::Runs(_) => "Selected runs",
     };
     ChangeSummary {
@@ -263,58 +285,7 @@ fn summary_of_selection<'a>(
             .unwrap_or_else(|| on.reader.api.engine().now()),
         commit: None,
         pull_request: None,
-        states: counts(&Vec::from_iter(State::all().into_iter().map(count)), examined),
+        states: counts(&Vec::from_iter(State::all().into_iter().map(count)), labels),
         undone: None,
     }
-}
-
-fn row(
-    user: &User,
-    run: &Run,
-    workspace: &Workspace,
-    readiness: &Readiness,
-    (level, depends_on): (usize, Vec<String>),
-) -> ChangeRun {
-    let access = user.access(workspace).on_run(user.name == run.created_by, run.state);
-    let ReviewStatus { token, warnings } = ReviewStatus::of(run, readiness);
-    let actions = status::actions(run.state, false);
-    let counts = plan_counts(run);
-    // A confirmation that is no approval can be recorded once.
-    let has_confirmed =
-        run.approvals().confirmations.iter().any(|one| one.by == user.name && !one.is_carried);
-    let is_open = !readiness.is_confirmed && (!has_confirmed || readiness.awaits(&user.name));
-    ChangeRun {
-        id: run.id.to_string(),
-        workspace: workspace.name.clone(),
-        state: RunState::Known(run.state),
-        state_name: run.state.name().to_owned(),
-        since: run.state_changed_at,
-        counts,
-        policies: run.policy.as_ref().and_then(|check| failed_policies(check.counts)),
-        has_failed_hook: run.has_failed_hook(),
-        error: run.error.as_deref().map(first_line),
-        depends_on,
-        level,
-        destructive: counts.is_some_and(|counts| counts.is_destructive()),
-        warnings,
-        waits_for: readiness.obstacles(),
-        wait_reasons: wait_reasons(run, &workspace.name, readiness, &user.name, access),
-        token,
-        can_confirm: actions.is_confirmable && access.allows(Action::Apply) && is_open,
-        can_discard: actions.is_discardable && access.allows(Action::Discard),
-    }
-}
-
-fn failed_policies(counts: PolicyCounts) -> Option<String> {
-    let levels = [
-        (counts.hard_failed, "hard-mandatory"),
-        (counts.soft_failed, "soft-mandatory"),
-        (counts.advisory_failed, "advisory"),
-    ];
-    let failed: Vec<_> = levels
-        .iter()
-        .filter(|(count, _)| *count > 0)
-        .map(|(count, level)| format!("{count} {level}"))
-        .collect();
-    (!failed.is_empty()).then(|| format!("failed policies: {}", failed.join(", ")))
 }

@@ -8,10 +8,11 @@ use lifecycle::id::{ChangeId, WorkspaceId};
 use store::{Run, Workspace};
 use wire::{Remedies, Undo, UndoRequest, UndoStep};
 
+use super::super::remedies;
 use super::decide;
 use super::members::{self, Members};
 use crate::jsonapi::{ApiError, Fault, Result};
-use crate::operation::{Action, AuthorizedRequest, InChange, Plain};
+use crate::operation::{AuthorizedRequest, InChange, Plain};
 use crate::selection::Selection;
 
 pub(super) const ROUTE: &str = "/api/signalbox/v1/organizations/{organization}/changes/{change}/actions/undo";
@@ -27,24 +28,12 @@ struct Part {
 
 pub(super) async fn remedies(on: InChange, _: AuthorizedRequest) -> Result<Plain<Remedies>> {
     let Members { runs, workspaces, .. } = members::of(&on).await?;
-    let may = |run: &Run, action| {
-        on.reader
-            .api
-            .engine()
-            .authorize_on(on.reader.user.principal(), run, &workspaces[&run.workspace], action)
-            .is_ok()
-    };
-    let has_applied_code =
-        |run: &&Run| run.has_launched_apply() && !run.facts.destroy && !run.options.plan.refresh_only;
     let is_undone = match on.id {
         Selection::Change(id) => on.reader.api.store().undo_of_change(id).await?.is_some(),
         _ => false,
     };
-    Ok(Plain(Remedies {
-        can_retry: !is_undone && runs.iter().any(|run| run.was_unsuccessful() && may(run, Action::QueueRun)),
-        can_cancel: runs.iter().any(|run| !run.state.is_final() && may(run, Action::Cancel)),
-        can_undo: runs.iter().filter(has_applied_code).any(|run| may(run, Action::QueueRun)),
-    }))
+    let runs = Vec::from_iter(runs.iter().map(|run| (run, &workspaces[&run.workspace])));
+    Ok(Plain(remedies::of(&on.reader, &runs, is_undone)))
 }
 
 pub(super) async fn preview(on: InChange, _: AuthorizedRequest) -> Result<Plain<Undo>> {

@@ -63,6 +63,21 @@ impl Member<'_> {
     }
 }
 
+/// An item has one status, so runs that differ in theirs get an item each. Runs in progress share one, which counts them, and
+/// the runs that a failure holds stay with the first failure.
+fn by_status(turn: Turn, group: Group<'_>) -> Vec<Group<'_>> {
+    let has_failure = turn == Turn::Problem && group.iter().any(|member| member.run.state.is_final());
+    let mut parts: Vec<Group<'_>> = Vec::new();
+    for member in group {
+        let joins_any = turn == Turn::Daemon || has_failure && !member.run.state.is_final();
+        match parts.iter_mut().find(|part| joins_any || part[0].step.status == member.step.status) {
+            Some(part) => part.push(member),
+            None => parts.push(vec![member]),
+        }
+    }
+    parts
+}
+
 pub(super) fn of<'m>(members: &'m [Member<'m>]) -> Parts<'m> {
     let bonds: HashMap<_, _> =
         members.iter().map(|member| (member.run.id.to_string(), member.bond())).collect();
@@ -76,7 +91,7 @@ pub(super) fn of<'m>(members: &'m [Member<'m>]) -> Parts<'m> {
         groups.entry((member.step.turn, member.bond())).or_default().push(member);
     }
     let mut parts = Parts::default();
-    for ((turn, _), mut group) in groups {
+    groups.values_mut().for_each(|group| {
         group.sort_by_key(|member| {
             (
                 !member.is_running(),
@@ -85,6 +100,11 @@ pub(super) fn of<'m>(members: &'m [Member<'m>]) -> Parts<'m> {
                 member.run.seq,
             )
         });
+    });
+    let items = groups
+        .into_iter()
+        .flat_map(|((turn, _), group)| by_status(turn, group).into_iter().map(move |group| (turn, group)));
+    for (turn, group) in items {
         match turn {
             Turn::You => parts.for_you.push(group),
             Turn::Others => parts.for_others.push(group),

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use lifecycle::id::OrganizationId;
 use lifecycle::next_step::Turn;
+use lifecycle::status::Summary;
 use lifecycle::{RunCause, State};
 use store::Run;
 use wire::{OverviewItem, PlanCounts, RunOrigin};
 
 use super::super::origin;
 use super::groups::{Group, Member};
-use crate::document::run::{plan_counts, title};
+use crate::document::run::{first_line, plan_counts};
 use crate::jsonapi::Result;
 use crate::reader::Reader;
 
@@ -64,7 +65,7 @@ fn describe(lead: &Member<'_>, group: &Group<'_>, origin: &RunOrigin) -> Overvie
     let has_failed = lead.run.state.is_final();
     let (own, others): (Group<'_>, Group<'_>) =
         group.iter().partition(|member| member.run.state.is_final() == has_failed);
-    let mut title = lifecycle::wire::title(&title(lead.run), &lead.run.created_by);
+    let mut title = lifecycle::wire::title(&first_line(&lead.run.options.message), &lead.run.created_by);
     if own.iter().all(|member| member.run.facts.destroy) {
         title.insert_str(0, "Destroy: ");
     }
@@ -98,6 +99,7 @@ fn describe(lead: &Member<'_>, group: &Group<'_>, origin: &RunOrigin) -> Overvie
         run: (own.len() == 1).then(|| lead.run.id.to_string()),
         counts: own.iter().filter_map(|member| plan_counts(member.run)).reduce(add),
         since: if has_failed { times.max() } else { times.min() },
+        is_drift: false,
         runs_done: 0,
         runs: 0,
     }
@@ -126,6 +128,12 @@ fn failure(lead: &Member<'_>, failed: &Group<'_>, held: usize) -> String {
         (1, _) => error,
         (runs, 1) => format!("All {runs} failed with the same error: {error}"),
         (_, kinds) => format!("{kinds} different errors, such as: {error}"),
+    };
+    // This is the status of their workspaces.
+    let error = match lead.run {
+        run if run.has_failed_hook() => format!("{}: {error}", Summary::HookFailed.label()),
+        run if run.has_launched_apply() => format!("{}: {error}", Summary::PartlyApplied.label()),
+        _ => error,
     };
     if held == 0 { error } else { format!("{error} (This holds {}.)", text::count(held, "later run")) }
 }

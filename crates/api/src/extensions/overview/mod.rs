@@ -9,16 +9,15 @@ use std::collections::HashMap;
 use lifecycle::State;
 use lifecycle::id::{OrganizationId, WorkspaceId};
 use lifecycle::next_step::Turn;
-use lifecycle::readiness::Readiness;
 use lifecycle::status::{Finding, Status};
 use store::{PageRequest, Run, RunFilter, Workspace};
 use wire::{Overview, OverviewList};
 
 use self::groups::{Member, Parts};
-use crate::document::next_step;
 use crate::jsonapi::{Parameter, Result};
 use crate::operation::{AuthorizedRequest, InOrganization, Plain};
 use crate::reader::Reader;
+use crate::standing::{Detail, Examined};
 
 pub(super) const PARAMETERS: [Parameter; 1] =
     [Parameter::new("limit", "The most items in each list, up to 500. The default is 10.")];
@@ -95,14 +94,13 @@ async fn examine<'r>(
     workspaces: &'r HashMap<WorkspaceId, Workspace>,
 ) -> Result<Vec<Member<'r>>> {
     let pairs = Vec::from_iter(runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))));
-    let readiness = reader.api.engine().readiness(reader.user.principal(), &pairs).await?;
-    let deserted = reader.api.engine().deserted_pools().await?;
-    let member = |((run, workspace), readiness): ((&'r Run, &'r Workspace), Readiness)| {
-        let step =
-            next_step::brief(run, &readiness, &reader.user.name, reader.user.access(workspace), &deserted);
-        Member { run, workspace: &workspace.name, step }
+    let examined = reader.examine(&pairs, Detail::Brief).await?;
+    let member = |((run, workspace), examined): ((&'r Run, &'r Workspace), Examined)| Member {
+        run,
+        workspace: &workspace.name,
+        step: examined.step,
     };
-    Ok(pairs.into_iter().zip(readiness).map(member).collect())
+    Ok(pairs.into_iter().zip(examined).map(member).collect())
 }
 
 /// Adds what is wrong apart from runs. What stops many workspaces comes before the failed runs, and drift after them.

@@ -28,6 +28,7 @@ fn problem(status: &str, title: String, detail: String, workspace: &str) -> Over
         run: None,
         counts: None,
         since: None,
+        is_drift: false,
         runs_done: 0,
         runs: 0,
     }
@@ -45,7 +46,7 @@ pub(super) async fn interruptions(
         };
         let named =
             reader.visible_of(one.workspaces.iter().take(MAX_NAMED).filter_map(|id| id.parse().ok())).await?;
-        let mut item = problem("Interrupted", title, one.reason, "");
+        let mut item = problem(Summary::Unknown.label(), title, one.reason, "");
         item.workspaces = named.into_values().map(|workspace| workspace.name).collect();
         item.workspaces.sort();
         item.workspace_count = one.workspaces.len();
@@ -58,11 +59,11 @@ pub(super) async fn interruptions(
 /// The workspaces that have a conflict in the config file, or were removed from it and still have resources.
 pub(super) async fn orphans(reader: &Reader, organization: OrganizationId) -> Result<Vec<OverviewItem>> {
     let item = |notice: wire::WorkspaceNotice| {
-        let (status, title) = match notice.held {
-            true => ("Conflict", "The config file has a conflict"),
-            false => ("Removed", "A removed workspace still has resources"),
+        let title = match notice.held {
+            true => "The config file has a conflict",
+            false => "A removed workspace still has resources",
         };
-        problem(status, title.to_owned(), notice.message, &notice.name)
+        problem(Summary::Blocked.label(), title.to_owned(), notice.message, &notice.name)
     };
     Ok(workspace_notices::visible(reader, organization).await?.into_iter().map(item).collect())
 }
@@ -109,11 +110,12 @@ pub(super) fn unapplied_commits(statuses: &[(Workspace, Status)]) -> Vec<Overvie
     commits.into_iter().map(item).collect()
 }
 
+/// One item for the workspaces that have the same findings, newest first.
 pub(super) async fn drift(reader: &Reader, organization: OrganizationId) -> Result<Vec<OverviewItem>> {
     let mut checks = reader.api.watcher().assessments(None).await?;
     checks.retain(|_, check| assessment::drift(Some(check)).status != DriftStatus::Clean);
     let workspaces = reader.visible_of(checks.keys().copied()).await?;
-    let mut items = Vec::new();
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
     for (id, check) in checks {
         let Some(workspace) = workspaces.get(&id).filter(|one| one.organization == organization) else {
             continue;
@@ -135,10 +137,20 @@ pub(super) async fn drift(reader: &Reader, organization: OrganizationId) -> Resu
                 ("The drift check failed".to_owned(), error.lines().next().unwrap_or_default().to_owned())
             }
         };
-        let mut item = problem("Drift", title, detail, &workspace.name);
-        item.run = check.checked_by().map(|run| run.to_string());
-        item.since = Some(check.at);
-        items.push(item);
+        let status = if check.result.is_ok() { Summary::Drifted } else { Summary::Unknown };
+        groups.entry((status.label(), title, detail)).or_default().push((workspace, check));
+    }
+    let mut items = Vec::new();
+    for ((status, title, detail), mut members) in groups {
+        members.sort_by_key(|(workspace, _)| &workspace.name);
+        let only = if let [(_, check)] = &members[..] { check.checked_by() } else { None };
+        let item = OverviewItem {
+            run: only.map(|run| run.to_string()),
+            since: members.iter().map(|(_, check)| check.at).max(),
+            is_drift: true,
+            ..problem(status, title, detail, "")
+        };
+        items.push(naming(item, &Vec::from_iter(members.iter().map(|(workspace, _)| *workspace))));
     }
     items.sort_by_key(|item| Reverse(item.since));
     Ok(items)

@@ -142,7 +142,7 @@ impl Scope for InChange {
     const NAME: &'static str = "runs of change";
 
     fn variables() -> Vec<Variable> {
-        let about = "The ID of a change; `waiting` or `failed` for each workspace's current such run; or up to 200 run IDs, \
+        let about = "The ID of a change; `waiting`, `failed` or `drifted` for each workspace's current such run; or up to 200 run IDs, \
             separated by commas.";
         vec![organization_variable(), path_variable("change", about)]
     }

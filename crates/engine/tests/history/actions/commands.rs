@@ -66,7 +66,7 @@ impl World {
     pub fn confirm_reviewed(&mut self) {
         for (run, shown_state, token) in self.oracle.reviewed.clone() {
             let was_warned = self.shows_warning(run);
-            let selected = Selected { run, token: &token, is_explicit: false };
+            let selected = Selected { run, token: &token, applies: None, is_explicit: false };
             let Some(stored) = self.send_confirmation(run, Person::Owner, async |engine| {
                 engine.confirm_selected(OWNER, selected, None).await
             }) else {

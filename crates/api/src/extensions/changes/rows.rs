@@ -1,0 +1,95 @@
+//! Describes one run of a change.
+
+use engine::ReviewStatus;
+use lifecycle::obstacle::POLICY_FAILED;
+use lifecycle::wire as status;
+use serde::Deserialize;
+use store::{PolicyCounts, Run, Workspace};
+use wire::{ChangeRun, CheckedSet, Offer, RunState};
+
+use super::super::overrides;
+use crate::document::run::{first_line, plan_counts};
+use crate::jsonapi::Result;
+use crate::operation::Action;
+use crate::reader::Reader;
+use crate::routes::policy_checks;
+use crate::standing::Examined;
+
+/// The most failed policies that a run names.
+const MAX_NAMED_POLICIES: usize = 5;
+
+/// The row has no place in the change's order yet.
+pub(super) async fn of(
+    reader: &Reader,
+    run: &Run,
+    workspace: &Workspace,
+    examined: &Examined,
+) -> Result<ChangeRun> {
+    let user = &reader.user;
+    let readiness = &examined.readiness;
+    let access = user.access(workspace).on_run(user.name == run.created_by, run.state);
+    let actions = status::actions(run.state, false);
+    let counts = plan_counts(run);
+    // A confirmation that is no approval can be recorded once.
+    let has_confirmed =
+        run.approvals().confirmations.iter().any(|one| one.by == user.name && !one.is_carried);
+    let is_open = !readiness.is_confirmed && (!has_confirmed || readiness.awaits(&user.name));
+    let overrides = match examined.step.offer {
+        Some(Offer::OverridePolicies) => Box::pin(overrides::of(reader, run, workspace, readiness)).await?,
+        _ => Vec::new(),
+    };
+    let can_discard = actions.is_discardable && access.allows(Action::Discard);
+    Ok(ChangeRun {
+        id: run.id.to_string(),
+        workspace: workspace.name.clone(),
+        state: RunState::Known(run.state),
+        state_name: run.state.name().to_owned(),
+        standing: examined.standing(run, &user.name),
+        since: run.state_changed_at,
+        counts,
+        policies: run.policy.as_ref().and_then(|check| counted_policies(check.counts)),
+        policy_override: overrides.into_iter().find(|one| one.code == POLICY_FAILED && one.refusal.is_none()),
+        ignored: Vec::new(),
+        has_failed_hook: run.has_failed_hook(),
+        error: run.error.as_deref().map(first_line),
+        depends_on: Vec::new(),
+        level: 0,
+        destructive: counts.is_some_and(|counts| counts.is_destructive()),
+        warnings: ReviewStatus::of(run, readiness).warnings,
+        waits_for: readiness.obstacles(),
+        wait_reasons: examined.wait_reasons(run, &workspace.name),
+        can_confirm: actions.is_confirmable && access.allows(Action::Apply) && is_open,
+        can_cancel: can_discard || !run.state.is_final() && access.allows(Action::Cancel),
+        can_queue: access.allows(Action::QueueRun),
+        can_discard,
+    })
+}
+
+fn counted_policies(counts: PolicyCounts) -> Option<String> {
+    let levels = [
+        (counts.hard_failed, "hard-mandatory"),
+        (counts.soft_failed, "soft-mandatory"),
+        (counts.advisory_failed, "advisory"),
+    ];
+    let failed =
+        levels.iter().filter(|(count, _)| *count > 0).map(|(count, level)| format!("{count} {level}"));
+    let failed = Vec::from_iter(failed);
+    (!failed.is_empty()).then(|| format!("failed policies: {}", failed.join(", ")))
+}
+
+/// Names the failed policies, unless the run's report has none.
+pub(super) async fn named_policies(reader: &Reader, run: &Run) -> Result<Option<String>> {
+    #[derive(Deserialize)]
+    struct Report {
+        sets: Vec<CheckedSet>,
+    }
+    let report: Option<Report> = policy_checks::report(&reader.api, run).await?;
+    let failed = report.iter().flat_map(|report| &report.sets).flat_map(|set| {
+        let failed = set.policies.iter().filter(|policy| policy.result != "passed");
+        let named = failed.map(|policy| format!("{}/{} ({})", set.name, policy.name, policy.level));
+        set.error.iter().map(|_| format!("{} (can't be loaded)", set.name)).chain(named)
+    });
+    let failed = Vec::from_iter(failed);
+    Ok((!failed.is_empty())
+        .then(|| format!("failed policies: {}", text::some_listed(&failed, MAX_NAMED_POLICIES, "and"))))
+}

@@ -1,0 +1,47 @@
+//! The last drift checks of workspaces.
+
+use std::collections::HashMap;
+
+use lifecycle::access::Action;
+use store::Workspace;
+use wire::WorkspaceDrift;
+
+use super::{branches, one_workspace};
+use crate::document::assessment;
+use crate::jsonapi::Result;
+use crate::operation::{AuthorizedRequest, InOrganization, Plain};
+
+/// By the workspace's name.
+pub(super) async fn list(
+    on: InOrganization,
+    request: AuthorizedRequest,
+) -> Result<Plain<Vec<WorkspaceDrift>>> {
+    let InOrganization { reader, id, .. } = &on;
+    let watcher = reader.api.watcher();
+    let ignored = watcher.ignored_drift(one_workspace::of(&request)?).await?;
+    let mut workspaces = reader.visible_of(ignored.keys().copied()).await?;
+    workspaces.retain(|_, workspace| workspace.organization == *id);
+    let ids = Vec::from_iter(workspaces.keys().copied());
+    // Read first, so that a check which is no longer pending has its result among those that follow.
+    let pending = watcher.pending_drift_checks().await?;
+    let checks = watcher.assessments((ids.len() == 1).then_some(&ids)).await?;
+    let branches = watcher.branch_statuses(Some(&ids)).await?;
+    let mut branches = HashMap::<_, _>::from_iter(branches.into_iter().map(|one| (one.workspace, one)));
+    let described = |workspace: Workspace| {
+        let check = checks.get(&workspace.id);
+        WorkspaceDrift {
+            id: workspace.id.to_string(),
+            check: assessment::drift(check),
+            findings: check.and_then(|check| check.result.clone().ok()),
+            error: check.and_then(|check| check.result.clone().err()),
+            ignore: ignored[&workspace.id].clone(),
+            is_checking: pending.contains(&workspace.id),
+            branch: branches.remove(&workspace.id).map(branches::shown),
+            can_queue: reader.user.access(&workspace).allows(Action::QueueRun),
+            workspace: workspace.name,
+        }
+    };
+    let mut all = Vec::from_iter(workspaces.into_values().map(described));
+    all.sort_by(|one, other| one.workspace.cmp(&other.workspace));
+    Ok(Plain(all))
+}

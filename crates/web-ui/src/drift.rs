@@ -1,0 +1,236 @@
+//! What has changed outside Terraform, in all workspaces or in one, and the ways on.
+
+use std::collections::{BTreeMap, HashMap};
+
+use askama::Template;
+use axum::extract::{Form, Path};
+use axum::http::{HeaderMap, Uri};
+use axum::response::{Html, Response};
+use client::{Client, NewRun, PlanOptions};
+use review::edits::SharedWarning;
+use serde::Deserialize;
+use wire::{ChangeReview, DriftStatus, WorkspaceDrift};
+
+use crate::fields::Submitted;
+use crate::form::invalid;
+use crate::frame::{Layout, page};
+use crate::outcome::{Notice, Outcome};
+use crate::plan::{Blocks, Plans};
+use crate::problem::{Result, unless_hidden};
+use crate::redirects::page_of_form;
+use crate::session::CurrentUser;
+use crate::workspace_head::{WorkspaceHeader, WorkspacePath, workspace_path};
+
+const MAX_NAMED: usize = 30;
+
+#[derive(Template)]
+#[template(path = "drift.html")]
+struct DriftPage<'a> {
+    frame: Layout,
+    organization: &'a str,
+    /// Set on the page of one workspace.
+    head: Option<WorkspaceHeader>,
+    all: &'a [WorkspaceDrift],
+    /// The plans of the last checks.
+    checks: Option<&'a ChangeReview>,
+    names: Vec<&'a str>,
+    warnings: &'a [SharedWarning],
+    /// What has changed, and where.
+    changed: Blocks,
+    /// The workspaces that need the same correction, with that.
+    corrections: Vec<(Vec<&'a str>, Blocks)>,
+}
+
+fn has_findings(drift: &WorkspaceDrift) -> bool {
+    matches!(drift.check.status, DriftStatus::Drifted | DriftStatus::ChecksFailed)
+}
+
+const fn has_patterns(drift: &WorkspaceDrift) -> bool {
+    !drift.ignore.is_empty()
+}
+
+impl<'a> DriftPage<'a> {
+    fn new(
+        frame: Layout,
+        organization: &'a str,
+        head: Option<WorkspaceHeader>,
+        all: &'a [WorkspaceDrift],
+        checks: Option<&'a ChangeReview>,
+    ) -> Self {
+        let names = checks.map(ChangeReview::workspaces).unwrap_or_default();
+        let link = |plan: usize| {
+            let run = checks.and_then(|checks| checks.runs.get(plan));
+            run.map(|run| format!("{}/runs/{}", workspace_path(organization, &run.workspace), run.id))
+                .unwrap_or_default()
+        };
+        let plans = Plans { names: if head.is_some() { &[] } else { &names }, link: &link };
+        let edits = checks.and_then(|checks| checks.edits.as_ref());
+        let corrections =
+            edits.iter().flat_map(|edits| &edits.sections).enumerate().map(|(index, section)| {
+                let workspaces = section.plans.iter().filter_map(|plan| names.get(*plan).copied()).collect();
+                (workspaces, plans.blocks(&format!("edit-{index}"), &section.blocks))
+            });
+        let corrections = corrections.collect();
+        let mut changed = edits.map(|edits| plans.blocks("drift", &edits.drift)).unwrap_or_default();
+        changed.blocks.iter_mut().take(MAX_NAMED).for_each(|block| block.is_open = block.rows.is_some());
+        let warnings = edits.map_or(&[][..], |edits| &edits.warnings);
+        Self { frame, organization, head, all, checks, names, warnings, changed, corrections }
+    }
+
+    fn drifted(&self) -> Vec<&WorkspaceDrift> {
+        self.all.iter().filter(|drift| has_findings(drift)).collect()
+    }
+
+    /// The workspaces in which the user can start a run that changes what has drifted.
+    fn correctable(&self) -> Vec<&WorkspaceDrift> {
+        self.all
+            .iter()
+            .filter(|drift| drift.can_queue && drift.check.status == DriftStatus::Drifted)
+            .collect()
+    }
+
+    /// On the page of all workspaces, a clean one is left to its schedule.
+    fn checkable(&self) -> Vec<&WorkspaceDrift> {
+        let is_due = |drift: &WorkspaceDrift| {
+            self.head.is_some()
+                || drift.check.status != DriftStatus::Clean && drift.check.checked_at.is_some()
+        };
+        self.all.iter().filter(|drift| drift.can_queue && !drift.is_checking && is_due(drift)).collect()
+    }
+
+    fn sentence(&self) -> String {
+        let unknown = self.all.iter().filter(|drift| drift.check.status == DriftStatus::Unknown).count();
+        match (self.all, self.drifted().len()) {
+            ([], _) if self.head.is_some() => "This workspace has no drift detection.".to_owned(),
+            ([], _) => "No workspace has drift detection.".to_owned(),
+            ([one], _) if self.head.is_some() => match (one.check.status, &one.findings) {
+                (DriftStatus::Drifted, Some(found)) => {
+                    format!("Drift in {}.", text::count(found.drifted, "resource"))
+                }
+                (DriftStatus::ChecksFailed, _) => "Nothing has drifted, but a check fails.".to_owned(),
+                (DriftStatus::Clean, _) => "Nothing has drifted.".to_owned(),
+                _ if one.check.checked_at.is_none() => "There has been no check yet.".to_owned(),
+                _ => "It is not known whether anything has drifted.".to_owned(),
+            },
+            (all, 0) if unknown > 0 => format!(
+                "No drift was found, but {unknown} of {} could not be checked or had no check yet.",
+                text::count(all.len(), "workspace")
+            ),
+            (all, 0) => format!("No drift in {}.", text::count(all.len(), "workspace")),
+            (all, drifted) => format!("Drift in {drifted} of {}.", text::count(all.len(), "workspace")),
+        }
+    }
+
+    /// The changed addresses that checks ignore, each with its workspaces.
+    fn ignored(&self) -> BTreeMap<&str, Vec<&str>> {
+        let mut ignored = BTreeMap::<_, Vec<_>>::new();
+        for run in self.checks.iter().flat_map(|checks| &checks.runs) {
+            run.ignored.iter().for_each(|address| {
+                ignored.entry(address.as_str()).or_default().push(run.workspace.as_str())
+            });
+        }
+        ignored
+    }
+
+    /// The outside changes of one workspace that no correction would touch.
+    fn without_effect(&self) -> Vec<&str> {
+        let found =
+            self.all.iter().filter(|_| self.head.is_some()).filter_map(|drift| drift.findings.as_ref());
+        let addresses = found.flat_map(|found| {
+            let changes = found.external_changes.iter();
+            changes
+                .filter(|change| found.proposed_changes.iter().all(|other| other.address != change.address))
+        });
+        addresses.map(|change| change.address.as_str()).collect()
+    }
+}
+
+pub(crate) async fn of_organization(
+    visitor: CurrentUser,
+    Path(organization): Path<String>,
+) -> Result<Html<String>> {
+    let client = visitor.client.in_organization(&organization);
+    let mut all = client.drift(None).await?;
+    all.sort_by_key(|drift| (!has_findings(drift), drift.check.status == DriftStatus::Clean));
+    let checks = client.change_with_edits("drifted", &review::Filter::default(), false).await?;
+    page(&DriftPage::new(
+        Layout::new(&visitor, &organization, "drift"),
+        &organization,
+        None,
+        &all,
+        Some(&checks),
+    ))
+}
+
+pub(crate) async fn of_workspace(
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
+) -> Result<Html<String>> {
+    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "drift").await?;
+    let all = client.drift(Some(&head.workspace.id)).await?;
+    let checks = match all
+        .first()
+        .filter(|drift| drift.findings.is_some())
+        .and_then(|drift| drift.check.run.as_ref())
+    {
+        Some(run) => unless_hidden(client.change_with_edits(run, &review::Filter::default(), false).await)?,
+        None => None,
+    };
+    page(&DriftPage::new(frame, &place.organization, Some(head), &all, checks.as_ref()))
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Action {
+    Correct,
+    Accept,
+    Check,
+}
+
+pub(crate) async fn submit(
+    visitor: CurrentUser,
+    Path((organization, action)): Path<(String, Action)>,
+    headers: HeaderMap,
+    address: Uri,
+    Form(form): Form<Submitted>,
+) -> Result<Response> {
+    let client = visitor.client.in_organization(&organization);
+    let named = form.all("workspace.");
+    let selected = client.drift(None).await?.into_iter().filter(|drift| named.contains(&drift.id.as_str()));
+    let selected = HashMap::from_iter(selected.map(|drift| (drift.workspace, drift.id)));
+    if selected.is_empty() {
+        return Err(invalid("No workspace with drift detection was selected."));
+    }
+    let back = page_of_form(&headers, &address);
+    if action == Action::Check {
+        return Ok(Outcome::of(check(&client, &selected).await).shown_at(&back));
+    }
+    let refresh_only = action == Action::Accept;
+    let new = NewRun {
+        message: Some(if refresh_only { "Record drift in the state" } else { "Correct drift" }.to_owned()),
+        auto_apply: Some(false),
+        options: PlanOptions { refresh_only, ..PlanOptions::default() },
+        ..NewRun::default()
+    };
+    let (change, queued) = client.queue_change(&selected, &new).await?;
+    let refused = queued.iter().filter_map(|run| Some((&run.workspace, run.error.clone()?)));
+    let page = change.map_or(back, |change| format!("/app/{organization}/changes/{change}"));
+    Ok(Outcome::of(refusals("No run was started", refused)).shown_at(&page))
+}
+
+async fn check(client: &Client, selected: &HashMap<String, String>) -> Vec<Notice> {
+    let mut refused = Vec::new();
+    for (name, id) in BTreeMap::from_iter(selected) {
+        refused.extend(client.check_for_drift(id).await.err().map(|error| (name, error.to_string())));
+    }
+    refusals("No check was started", refused.into_iter())
+}
+
+fn refusals<'n>(lead: &str, refused: impl Iterator<Item = (&'n String, String)>) -> Vec<Notice> {
+    let mut by_error = BTreeMap::<_, Vec<_>>::new();
+    refused.for_each(|(name, error)| by_error.entry(error).or_default().push(name.clone()));
+    let notice = |(error, names): (String, Vec<String>)| {
+        Notice::bad(format!("{lead} in {}: {error}.", text::some_listed(&names, MAX_NAMED, "and")))
+    };
+    by_error.into_iter().take(MAX_NAMED).map(notice).collect()
+}

@@ -1,0 +1,118 @@
+//! What every interface shows about a run. The daemon derives it, and clients only format it.
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    NextStep, One, PolicyCheck, Remedies, RunApprovals, RunAttributes, RunOrigin, RunOverride, ShownPlan,
+    TaskResult, Tone, UnappliedCommits,
+};
+
+/// Where a run stands, for one reader.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "kebab-case")]
+pub struct RunStanding {
+    /// The status for display: the state's name, or for example `Needs Approval`.
+    pub label: String,
+    /// The label's colour.
+    pub tone: Tone,
+    /// Whether the plan needs no further confirmation, and waits for something else.
+    pub is_confirmed: bool,
+    /// What happens next. Lists name no users who merely have a permission.
+    pub next_step: NextStep,
+    /// Identifies the waiting plan and its warnings. Empty unless the run waits for a user.
+    pub token: String,
+    /// Whether the caller's confirmation would start the apply.
+    pub confirmation_applies: bool,
+}
+
+impl RunStanding {
+    /// What a confirmation sends back, so that it has the effect that was shown or none.
+    pub fn shown(&self) -> ShownPlan {
+        ShownPlan { token: self.token.clone(), applies: self.confirmation_applies }
+    }
+}
+
+/// A run, with everything that its page shows except its review, logs and progress.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct RunView {
+    /// The run's document, which includes its plan, apply, creator, workspace and commit.
+    pub run: One<RunAttributes>,
+    /// The rest.
+    pub details: RunDetails,
+}
+
+/// The records that belong to a run.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct RunDetails {
+    /// The policy check, if policies apply.
+    pub policy_check: Option<PolicyCheck>,
+    /// The results of its run tasks.
+    pub task_results: Vec<TaskResult>,
+    /// Its events and comments, oldest first.
+    pub timeline: Vec<Moment>,
+    /// The confirmations of its plan, while that waits.
+    pub approvals: Option<RunApprovals>,
+    /// What can be overridden.
+    pub overrides: Vec<RunOverride>,
+    /// What an override or an approval would ship. Empty while the repository cannot be read.
+    pub commits: UnappliedCommits,
+    /// Its cause and its people.
+    pub origin: RunOrigin,
+    /// Whether the caller can retry, cancel or undo it.
+    pub remedies: Remedies,
+    /// The later run that has replaced, retried or undone it.
+    pub successor: Option<Successor>,
+    /// When a user locked its workspace.
+    pub locked_at: Option<Timestamp>,
+}
+
+/// An event or a comment in a run's timeline.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Moment {
+    /// When it happened.
+    pub at: Timestamp,
+    /// The `action` of the run event.
+    pub action: String,
+    /// What happened, in words.
+    pub description: String,
+    /// The user who did it.
+    pub by: Option<String>,
+    /// That user's comment.
+    pub comment: Option<String>,
+}
+
+/// A later run that took a run's place.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Successor {
+    /// Its ID.
+    pub run: String,
+    /// What it did to the earlier run.
+    pub kind: Succession,
+}
+
+/// How a later run took a run's place.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Succession {
+    /// It repeats the run with the same code.
+    Retried,
+    /// It restores the code from before the run.
+    Undone,
+    /// It plans newer code or settings.
+    #[serde(other)]
+    Replaced,
+}
+
+impl Succession {
+    /// The words before the later run's ID.
+    pub const fn words(self) -> &'static str {
+        match self {
+            Self::Retried => "Retried as",
+            Self::Undone => "Undone by",
+            Self::Replaced => "Replaced by",
+        }
+    }
+}
