@@ -197,6 +197,15 @@ impl Browser {
         self.driver.execute(script, Vec::new()).await.expect("it runs")
     }
 
+    /// The same, or `None` while the browser changes pages.
+    pub async fn try_eval(&self, script: &str) -> Option<Value> {
+        self.driver.execute(script, Vec::new()).await.ok()
+    }
+
+    pub async fn forgets_cookies(&self) {
+        self.driver.delete_all_cookies().await.expect("they are deleted");
+    }
+
     /// Emulates the `prefers-color-scheme` media feature.
     pub async fn set_dark_mode(&self, dark: bool) {
         let scheme = if dark { "dark" } else { "light" };

@@ -4,6 +4,7 @@
 
 mod changes;
 mod driver;
+mod every_form;
 mod first_screen;
 mod forms;
 mod overrides;

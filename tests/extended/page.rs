@@ -42,10 +42,41 @@ impl Visitor {
         (answer.status(), answer.text().await.unwrap())
     }
 
-    pub async fn post(&self, path: &str, form: &str) -> (StatusCode, String) {
+    /// Sends a form that is on the page at `path` or above it. Returns the page that follows, as an error if it has a refusal.
+    pub async fn post(&self, path: &str, form: &str) -> Result<String, String> {
         let answer =
             post(&self.http, &format!("{}{path}", self.address), &self.cookie, form.to_owned()).await;
+        assert_eq!(answer.status(), StatusCode::SEE_OTHER, "{path}");
+        let (status, page) = self.follow(answer).await;
+        if status.is_success() && !page.contains("notice bad") { Ok(page) } else { Err(page) }
+    }
+
+    async fn follow(&self, mut answer: reqwest::Response) -> (StatusCode, String) {
+        while let Some(next) = answer.headers().get(LOCATION) {
+            let url = format!("{}{}", self.address, next.to_str().unwrap());
+            answer = self.http.get(url).header(COOKIE, &self.cookie).send().await.unwrap();
+        }
         (answer.status(), answer.text().await.unwrap())
+    }
+
+    /// The hidden fields of the form at `path` whose action ends like this, encoded for [`Self::post`].
+    pub async fn shown(&self, path: &str, action: &str) -> String {
+        let page = self.get(path).await.1;
+        let form =
+            page.split_once(&format!("{action}\">")).unwrap_or_else(|| panic!("no {action} in {page}")).1;
+        let fields = form
+            .split_once("</form>")
+            .unwrap()
+            .0
+            .split("<input ")
+            .filter(|tag| tag.starts_with("type=\"hidden\""));
+        let attribute = |tag: &str, name| {
+            tag.split_once(&format!(" {name}=\"")).unwrap().1.split_once('"').unwrap().0.to_owned()
+        };
+        let pairs = fields.map(|tag| (attribute(tag, "name"), attribute(tag, "value")));
+        url::form_urlencoded::Serializer::new(String::new())
+            .extend_pairs(pairs.filter(|(name, _)| name != "once"))
+            .finish()
     }
 }
 
@@ -62,14 +93,14 @@ async fn web_ui_requires_sign_in() {
     let to = answer.headers()[LOCATION].to_str().unwrap();
     assert_eq!((answer.status().as_u16(), to), (303, "/app/sign-in?next=%2Fapp%2Facme%2Fworkspaces%3Fq%3Dn"));
     let refused = post(&http(), &format!("{address}/app/sign-in"), "", "token=nonsense".to_owned()).await;
-    assert_eq!(refused.status(), 422);
-    assert!(refused.text().await.unwrap().contains("not valid"));
+    let nobody = Visitor { http: http(), address: address.clone(), cookie: String::new() };
+    assert!(nobody.follow(refused).await.1.contains("not valid"));
 
     let visitor = Visitor::sign_in(&world, "reader").await;
     let (status, page) = visitor.get("/app/acme/workspaces").await;
     assert!(status.is_success() && page.contains("/app/acme/workspaces/net\""), "{page}");
     // Signing out revokes the token as well as the cookie.
-    assert_eq!(visitor.post("/app/sign-out", "").await.0, 303);
+    visitor.post("/app/sign-out", "").await.unwrap();
     assert_eq!(visitor.get("/app/acme/workspaces").await.0, 303);
 }
 
@@ -83,22 +114,21 @@ async fn run_actions_require_write_access() {
     let (_, page) = reader.get(&path).await;
     assert!(page.contains("Waiting for admin, operator or owner to apply"), "{page}");
     assert!(!page.contains("/apply\"") && !page.contains("/discard\""), "{page}");
-    let (status, page) = reader.post(&format!("{path}/apply"), "comment=").await;
-    assert!(status == 404 && page.contains("it requires write access"), "{status}: {page}");
+    assert!(!page.contains("/comments\""), "{page}");
+    let operator = Visitor::sign_in(&world, "operator").await;
+    let shown = operator.shown(&path, "/apply").await;
+    let page = reader.post(&format!("{path}/apply"), &shown).await.unwrap_err();
+    assert!(page.contains("it requires write access"), "{page}");
     let stranger = Visitor::sign_in(&world, "stranger").await;
     assert_eq!(stranger.get(&path).await.0, 404);
     assert_eq!(world.run(&run).await.state_name(), "Needs Confirmation");
 
-    let operator = Visitor::sign_in(&world, "operator").await;
     let (_, page) = operator.get(&path).await;
     assert!(page.contains("/apply\"") && page.contains("1 to add"), "{page}");
-    assert_eq!(operator.post(&format!("{path}/discard"), "comment=not+today").await.0, 303);
+    operator.post(&format!("{path}/discard"), "comment=not+today").await.unwrap();
     // A conflicting action shows which user acted first.
-    let (status, page) = operator.post(&format!("{path}/apply"), "comment=").await;
-    assert!(
-        status == 409 && page.contains("The action failed") && page.contains("Discarded"),
-        "{status}: {page}"
-    );
+    let page = operator.post(&format!("{path}/apply"), &shown).await.unwrap_err();
+    assert!(page.contains("Not done") && page.contains("Discarded"), "{page}");
     assert!(page.contains("by operator") && page.contains("not today"), "{page}");
 }
 
@@ -147,12 +177,12 @@ async fn only_owners_freeze_and_read_the_audit_log() {
         (Visitor::sign_in(&world, "owner").await, Visitor::sign_in(&world, "operator").await);
     let (path, form) = ("/app/acme/freezes/new", "workspaces=net&reason=%3Cb%3E&until=4");
 
-    let refused = [operator.post(path, form).await.0, operator.get("/app/acme/audit").await.0];
-    let mistyped = owner.post(path, "workspaces=nte&reason=x&until=").await;
-    owner.post(path, form).await;
+    operator.post(path, form).await.unwrap_err();
+    let mistyped = owner.post(path, "workspaces=nte&reason=x&until=").await.unwrap_err();
+    owner.post(path, form).await.unwrap();
 
-    assert_eq!(refused, [StatusCode::FORBIDDEN; 2]);
-    assert!(mistyped.1.contains("no workspace matches"), "{}", mistyped.1);
+    assert_eq!(operator.get("/app/acme/audit").await.0, StatusCode::FORBIDDEN);
+    assert!(mistyped.contains("no workspace matches"), "{mistyped}");
     let listed = operator.get("/app/acme/freezes").await.1;
     assert!(
         listed.contains("start or end one: owner")
@@ -260,11 +290,13 @@ async fn state_form_rolls_back_version() {
     let earlier = versions.last().unwrap();
     let large = world.state("net").await.unwrap();
     let reader = Visitor::sign_in(&world, "reader").await;
-    let form = format!("to={}", earlier.id);
-    assert_eq!(reader.post("/app/acme/workspaces/net/state", &form).await.0, 404);
     let operator = Visitor::sign_in(&world, "operator").await;
-    let (status, page) = operator.post("/app/acme/workspaces/net/state", &form).await;
-    assert_eq!(status, 303, "{page}");
+    let form = operator.shown("/app/acme/workspaces/net/state", "/roll-back").await;
+    assert!(form.contains(&earlier.id), "{form}");
+    reader.post("/app/acme/workspaces/net/state/roll-back", &form).await.unwrap_err();
+    operator.post("/app/acme/workspaces/net/state/roll-back", &form).await.unwrap();
+    // The form was made for a state that is no longer the current one.
+    operator.post("/app/acme/workspaces/net/state/roll-back", &form).await.unwrap_err();
     let now = world.state("net").await.unwrap();
     assert!(now["serial"].as_u64() > large["serial"].as_u64(), "{now}");
     assert_eq!((&now["outputs"]["size"]["value"], &now["lineage"]), (&"small".into(), &large["lineage"]));
@@ -281,10 +313,10 @@ async fn run_form_requires_explicit_auto_apply() {
         Setup::new().workspace_with("net", terraform::SIMPLE, |net| net.with("auto_apply = true")).start();
     let visitor = Visitor::sign_in(&world, "operator").await;
     assert!(visitor.get("/app/acme/workspaces/net").await.1.contains("Plan and apply automatically"));
-    assert_eq!(visitor.post("/app/acme/workspaces/net/runs", "kind=auto-apply").await.0, 303);
+    visitor.post("/app/acme/workspaces/net/runs", "kind=auto-apply").await.unwrap();
     world.reaches(&crate::support::newest(&world).await, "Applied").await;
     std::fs::write(world.source("net").join("more.tf"), r#"resource "terraform_data" "more" {}"#).unwrap();
-    assert_eq!(visitor.post("/app/acme/workspaces/net/runs", "kind=apply").await.0, 303);
+    visitor.post("/app/acme/workspaces/net/runs", "kind=apply").await.unwrap();
     let run = world.reaches(&crate::support::newest(&world).await, "Needs Confirmation").await;
     world.cancel(&run).await;
     let page = visitor.get("/app/acme/workspaces/net").await.1;

@@ -121,7 +121,9 @@ impl Visitor {
 async fn web_ui_creates_token() {
     let (_world, trusted, host) = encrypted();
     let visitor = Visitor::of(&host, trusted).await;
-    let page = visitor.post(&format!("https://{host}/app/settings/tokens"), "").await.text().await.unwrap();
+    let next = visitor.authorize(&format!("https://{host}/app/settings/tokens")).await;
+    let page = visitor.http.get(format!("https://{host}{next}")).header("cookie", &visitor.cookie);
+    let page = page.send().await.unwrap().text().await.unwrap();
     let (_, created) = page.split_once("class=\"secret\">").unwrap();
     assert_eq!(visitor.token_owner(&host, created.split_once("</code>").unwrap().0).await, "operator");
 }
@@ -139,7 +141,8 @@ async fn login_code_is_single_use_with_pkce() {
     for (right, wrong) in
         [(":10003", ":10003@evil.example"), (":10003", ":80"), ("S256", "plain"), ("terraform-cli", "x")]
     {
-        assert_eq!(visitor.post(&page.replace(right, wrong), "").await.status(), 400, "{wrong}");
+        let next = visitor.authorize(&page.replace(right, wrong)).await;
+        assert!(next.starts_with("/app/oauth/authorize") && !next.contains("&code="), "{wrong}: {next}");
     }
     let terraform = Visitor { http: visitor.http.clone(), cookie: String::new() };
     assert!(terraform.authorize(&page).await.starts_with("/app/sign-in"));

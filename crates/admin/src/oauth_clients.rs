@@ -104,7 +104,10 @@ impl Admin {
     pub async fn delete_oauth_client(&self, client: &Object<OAuthClient>) -> Result<(), Refusal> {
         let (store, id) = (self.store(), client.id);
         let uses_it = move |settings: &store::Settings| {
-            settings.vcs_repo.as_ref().is_some_and(|repository| repository.client == id)
+            settings
+                .vcs_repo
+                .as_ref()
+                .is_some_and(|repository| repository.host == store::RepoHost::Client(id))
         };
         for (workspace, _) in
             store.automated_workspaces().await?.iter().filter(|(_, settings)| uses_it(settings))

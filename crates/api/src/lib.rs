@@ -53,6 +53,7 @@ mod rates;
 mod read_cache;
 mod reader;
 mod redact;
+mod repositories;
 mod resource_counts;
 mod reviews;
 mod routes;

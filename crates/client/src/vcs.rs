@@ -73,6 +73,12 @@ impl Client {
         self.run(&queued.data.id).await
     }
 
+    /// The repositories that the user may connect a workspace to.
+    pub async fn repository_choices(&self) -> Result<wire::RepositoryChoices, ClientError> {
+        self.get_json(self.extension_url(["organizations", self.organization().await?, "connections"]), &[])
+            .await
+    }
+
     /// The drift of the visible workspaces that have drift detection, or of the one with this ID, by name.
     pub async fn drift(&self, workspace: Option<&str>) -> Result<Vec<WorkspaceDrift>, ClientError> {
         let url = self.extension_url(["organizations", self.organization().await?, "drift"]);

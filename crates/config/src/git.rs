@@ -77,6 +77,23 @@ impl RepositoryUrl {
     }
 }
 
+/// Checks a repository URL that is stored and shown as it is.
+///
+/// # Errors
+/// The reason, which does not repeat the URL.
+pub fn check_public_url(text: &str) -> Result<(), String> {
+    let has_login = text.starts_with("http") && text::url::without_login(text) != text;
+    if has_login {
+        return Err("a URL must not contain a user or token, because every reader sees it; use a connection"
+            .to_owned());
+    }
+    if text.starts_with('.') {
+        return Err("a path must be absolute".to_owned());
+    }
+    let url = RepositoryUrl::from_text(text, Path::new("/")).map_err(|error| error.problem)?;
+    if url.has_password() { Err("a URL must not contain a password".to_owned()) } else { Ok(()) }
+}
+
 /// The path of a local repository in one spelling: without `file://`, `.` and extra slashes. `None` for other URLs.
 pub fn local_repository(url: &str) -> Option<String> {
     // Git decodes `%` only in a URL.

@@ -100,7 +100,7 @@ pub use controls::{ApprovalConfig, ChangeAction, ChangeFilter, FreezeConfig};
 pub use diagnostic::{Code, Diagnostic, Diagnostics, Related, Severity};
 pub use discover::{Discovered, Known, Presence, Root, RootId, Scan, Selector};
 pub use expand::{Derived, Expanded, has_same_source};
-pub use git::local_repository;
+pub use git::{check_public_url, local_repository};
 pub use host::{Host, SystemHost};
 pub use identities::{AgentPoolConfig, KubernetesConfig, OWNERS, TeamConfig, UserConfig};
 pub use isolation::IsolationMode;

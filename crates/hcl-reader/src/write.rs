@@ -35,6 +35,11 @@ pub fn quoted(text: &str) -> String {
             '\t' => literal.push_str("\\t"),
             // Escape `${` and `%{` by doubling the first character.
             '$' | '%' if characters.peek() == Some(&'{') => literal.extend([character, character]),
+            // Rust escapes what is not printable, and also combining marks.
+            _ if character.escape_debug().len() > 2 && !unicode_ident::is_xid_continue(character) => {
+                let code = u32::from(character);
+                literal += &if code > 0xffff { format!("\\U{code:08x}") } else { format!("\\u{code:04x}") };
+            }
             _ => literal.push(character),
         }
     }

@@ -7,12 +7,17 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 /// How much of a plan was applied.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Applied {
     /// No changes were applied.
     Nothing,
-    /// An unknown subset was applied, so both old and new resources may exist.
-    Partly,
+    /// The apply did not succeed.
+    Partly {
+        /// The addresses that its log reports as created.
+        created: BTreeSet<String>,
+        /// The addresses that its log reports as destroyed.
+        destroyed: BTreeSet<String>,
+    },
     /// All changes were applied.
     Completely,
 }
@@ -56,7 +61,7 @@ struct Change {
 ///
 /// # Errors
 /// If the input is not a plan.
-pub fn resources_after(json: &mut dyn Read, applied: Applied) -> serde_json::Result<BTreeSet<String>> {
+pub fn resources_after(json: &mut dyn Read, applied: &Applied) -> serde_json::Result<BTreeSet<String>> {
     let plan: Node = serde_json::from_reader(std::io::BufReader::new(json))?;
     let (mut addresses, mut nodes) = (BTreeSet::new(), Vec::from_iter(plan.values.map(|state| *state)));
     while let Some(node) = nodes.pop() {
@@ -77,7 +82,12 @@ pub fn resources_after(json: &mut dyn Read, applied: Applied) -> serde_json::Res
             }
             Applied::Nothing => {}
             Applied::Completely if is_removed => drop(addresses.remove(&address)),
-            Applied::Completely | Applied::Partly => drop(addresses.insert(address)),
+            Applied::Completely => drop(addresses.insert(address)),
+            Applied::Partly { created, .. } if created.contains(&address) => drop(addresses.insert(address)),
+            Applied::Partly { destroyed, .. } if destroyed.contains(&address) => {
+                addresses.remove(&address);
+            }
+            Applied::Partly { .. } => {}
         }
     }
     Ok(addresses)
@@ -98,9 +108,13 @@ mod tests {
                 {"address": "new", "change": {"actions": ["create"]}},
                 {"address": "to", "previous_address": "from", "change": {"actions": ["no-op"]}},
                 {"address": "to", "deposed": "1", "change": {"actions": ["delete"]}}]}"#;
-        let after = |applied| Vec::from_iter(resources_after(&mut plan.as_bytes(), applied).unwrap());
+        let after = |applied| Vec::from_iter(resources_after(&mut plan.as_bytes(), &applied).unwrap());
         assert_eq!(after(Applied::Nothing), ["from", "gone"]);
-        assert_eq!(after(Applied::Partly), ["gone", "new", "to"]);
+        let set = |addresses: &[&str]| addresses.iter().map(|&one| one.to_owned()).collect();
+        let partly =
+            |created, destroyed| Applied::Partly { created: set(created), destroyed: set(destroyed) };
+        assert_eq!(after(partly(&[], &[])), ["gone", "to"]);
+        assert_eq!(after(partly(&["new"], &["gone"])), ["new", "to"]);
         assert_eq!(after(Applied::Completely), ["new", "to"]);
     }
 }

@@ -269,8 +269,12 @@ mod tests {
                 (Summary::Flagged, kind != Kind::RoutineVariables)
             );
         }
-        for condition in [Finding::MissesPushes, Finding::Drift(None), Finding::PlanFailed(RunId::generate())]
-        {
+        for condition in [
+            Finding::MissesPushes,
+            Finding::Drift(RunId::generate()),
+            Finding::DriftUnknown(None),
+            Finding::PlanFailed(RunId::generate()),
+        ] {
             let status = of(Facts { conditions: vec![condition], ..applied() });
             assert!(status.summary != Summary::UpToDate && status.needs_attention);
         }

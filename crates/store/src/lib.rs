@@ -94,7 +94,7 @@ pub use record::{
     NewConfigurationVersion, NewRun, NewStateVersion, NewWorkspace, NoteKind, Notification, OAuthClient,
     Object, ObjectData, ObjectFilter, Operation, Organization, Origin, Page, PageRequest, PinnedCommit,
     PlanSummary, PlannedMerge, Policy, PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet,
-    PolicySetVersion, Predecessor, Project, PullRequestLink, RecordedOutputs, Relink, Repeated,
+    PolicySetVersion, Predecessor, Project, PullRequestLink, RecordedOutputs, Relink, Repeated, RepoHost,
     ReservedTagKey, ResourceChange, ResourceEvent, ReviewComparison, Run, RunEvent, RunFilter, RunOptions,
     RunTask, RunTrigger, RunUpdate, RunWrite, SALT, SCHEDULE, STATE_REPAIR, Settings, SignIn, SigningKey,
     Slice, Source, SshKey, StampKey, StateBinding, StateStorage, StateUpload, StateVersion, StoredRelations,

@@ -318,8 +318,11 @@ pub fn state_resources(file: impl Read, path: &Path) -> Result<Vec<StateResource
         let within = if module.is_empty() { String::new() } else { format!("{module}.") };
         let data = if mode == "data" { "data." } else { "" };
         for Instance { index_key, deposed, attributes } in instances {
+            let which = index_key
+                .as_ref()
+                .map(|key| format!("[{}]", hcl_reader::literal_of(key)))
+                .unwrap_or_default();
             let index = index_key.map(|key| key.to_string());
-            let which = index.as_ref().map(|index| format!("[{index}]")).unwrap_or_default();
             found.push(StateResource {
                 address: format!("{within}{data}{kind}.{name}{which}"),
                 module: module.clone(),

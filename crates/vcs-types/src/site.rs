@@ -94,6 +94,11 @@ impl Site {
         format!("{}/{identifier}", base(&self.url))
     }
 
+    /// The URL from which git fetches the repository with the connection's token.
+    pub fn clone_url(&self, identifier: &str) -> String {
+        format!("{}.git", self.repository_url(identifier))
+    }
+
     /// A page of the repository, such as `commit/SHA`.
     pub fn page_url(&self, identifier: &str, page: &str) -> String {
         format!("{}{}{page}", self.repository_url(identifier), self.kind.profile().page_prefix)

@@ -214,8 +214,9 @@ pub use variable::{
     VariableSetRelationships, VariableSetSettings, VariableSettings,
 };
 pub use vcs::{
-    CommitSubject, Interruption, PullRequest, PullRequestPlan, PullRequestPlanRequest, ReviewedPlan,
-    RunCommit, SyncedRepository, TriggerPath, UnappliedCommits, VcsExplanation, VcsRepoSettings,
+    CommitSubject, Interruption, PullRequest, PullRequestPlan, PullRequestPlanRequest, RepositoryChoices,
+    ReviewedPlan, RunCommit, SyncedRepository, TriggerPath, UnappliedCommits, VcsConnection, VcsExplanation,
+    VcsRepoSettings,
 };
 pub use workspace::{
     AutoApplyPause, BranchStatus, CommandSettings, SettingOverwrites, Workspace, WorkspaceActions,

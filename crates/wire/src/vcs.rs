@@ -13,8 +13,11 @@ use crate::Patch;
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct VcsRepoSettings {
-    /// The repository's `owner/name`.
+    /// The repository's `owner/name`, or its git URL.
     pub identifier: Option<String>,
+    /// An extension: the name of a connection in the config file, or an OAuth token ID. Empty for none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub connection: Option<String>,
     /// The ID of the VCS connection's OAuth token.
     pub oauth_token_id: Option<String>,
     /// The branch to track; empty for the default branch.
@@ -27,6 +30,28 @@ pub struct VcsRepoSettings {
     pub ingress_submodules: Option<bool>,
     /// Must be empty: GitHub Apps are configured in the config file.
     pub github_app_installation_id: Option<String>,
+}
+
+/// The repositories that the caller may connect a workspace to.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct RepositoryChoices {
+    /// Those on the forges of these connections.
+    pub connections: Vec<VcsConnection>,
+    /// Whether any other git URL may be used too.
+    pub allows_urls: bool,
+}
+
+/// A connection to a forge.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct VcsConnection {
+    /// The value for [`VcsRepoSettings::connection`].
+    pub id: String,
+    /// Its name.
+    pub name: String,
+    /// The forge's web URL.
+    pub url: String,
 }
 
 /// The commit that a run was pinned to when it was queued.

@@ -95,13 +95,25 @@ async fn queued_run_names_pool_without_using_slot() {
 }
 
 #[tokio::test]
-async fn removing_pool_fails_queued_run() {
+async fn waiting_plan_follows_its_workspace() {
     let world = with_workspace(terraform::SIMPLE).start();
-    let run = world.queue("net").await;
-    wait_for("the plan is offered", async || (pools(&world)[0]["queued_jobs"] == 1).then_some(())).await;
+    let run = world.queue_as("operator", "net", crate::support::auto_apply()).await;
+    let offered = async || (pools(&world)[0]["queued_jobs"] == 1).then_some(());
+    wait_for("the plan is offered", offered).await;
+
     world.change_config(|config| config.replace("private", "renamed")).await;
-    world.reaches(&run, "Plan Errored").await;
-    assert!(world.log(&run, Stage::Plan).await.contains("agent pool is no longer in the config file"));
+    wait_for("the plan is offered to the other pool", offered).await;
+    assert_eq!(world.run(&run).await.waits_for(), Some("an agent in pool renamed"));
+    let mut agent = Agent::start(&world, "one").await;
+    world.reaches(&run, "Applied").await;
+
+    agent.terminate();
+    agent.exits().await;
+    let run = world.queue("net").await;
+    wait_for("the next plan is offered", offered).await;
+    world.change_config(|config| config.replace(r#"agent_pool = "renamed""#, "")).await;
+    world.reaches(&run, "No Changes").await;
+    assert_eq!(pools(&world)[0]["queued_jobs"], 0);
 }
 
 #[tokio::test]
@@ -278,13 +290,16 @@ async fn queued_drift_check_does_not_block_others() {
     agent.exits().await;
     let client = world.client("owner");
     let (net, local) = (world.workspace("net").await.id.clone(), world.workspace("local").await.id.clone());
+    let checked = async |id: &str| {
+        Some(client.drift(Some(id)).await.unwrap().remove(0).check).filter(|check| check.checked_at.is_some())
+    };
     client.check_for_drift(&net).await.unwrap();
     wait_for("the check is offered", async || (pools(&world)[0]["queued_jobs"] == 1).then_some(())).await;
     client.check_for_drift(&local).await.unwrap();
-    wait_for("the other check ends", async || client.current_assessment(&local).await.ok()).await;
+    wait_for("the other check ends", async || checked(&local).await).await;
     let _agent = Agent::start(&world, "two").await;
-    let result = wait_for("the check ends", async || client.current_assessment(&net).await.ok()).await;
-    assert_eq!(client::DriftStatus::of(result.findings.as_ref()), client::DriftStatus::Clean);
+    let result = wait_for("the check ends", async || checked(&net).await).await;
+    assert_eq!(result.status, client::DriftStatus::Clean);
 }
 
 #[tokio::test]

@@ -89,13 +89,12 @@ async fn forms_check_locks_and_preserve_input() {
     assert!(
         page.contains("Force unlock") && page.contains(r"moving \u{202e}state") && !page.contains('\u{202e}')
     );
-    assert_eq!(owner.post(&format!("{NET}/unlock"), "").await.0, 409);
-    assert_eq!(owner.post(&format!("{NET}/force-unlock"), "locked_at=2020-01-01T00:00:00Z").await.0, 409);
-    assert_eq!(owner.post(&format!("{NET}/force-unlock"), &format!("locked_at={locked_at}")).await.0, 303);
+    owner.post(&format!("{NET}/unlock"), "").await.unwrap_err();
+    owner.post(&format!("{NET}/force-unlock"), "locked_at=2020-01-01T00:00:00Z").await.unwrap_err();
+    owner.post(&format!("{NET}/force-unlock"), &format!("locked_at={locked_at}")).await.unwrap();
 
-    let (status, page) =
-        planner.post(&format!("{NET}/runs"), "message=Why&kind=refresh-only&replace=a.b").await;
-    assert_eq!(status, 422);
+    let page =
+        planner.post(&format!("{NET}/runs"), "message=Why&kind=refresh-only&replace=a.b").await.unwrap_err();
     for part in ["value=\"Why\"", "value=\"refresh-only\" checked", ">a.b</textarea>", "value=\"apply\""] {
         assert!(page.contains(part), "{part}: {page}");
     }

@@ -12,6 +12,7 @@ mod overrides;
 mod pages;
 mod real_plans;
 mod runs_and_states;
+mod same_words;
 mod waiting_plans;
 
 use std::io::Write as _;

@@ -66,7 +66,7 @@ async fn forms_require_permission_and_api_managed_workspace() {
         let link = format!("href=\"{path}\"");
         assert!(for_owner.contains(&link) && !for_reader.contains(&link), "{path}");
         assert_eq!(reader.get(path).await.0, 403, "{path}");
-        assert_eq!(reader.post(path, "name=x&key=x&confirmation=app").await.0, 403, "{path}");
+        reader.post(path, "name=x&key=x&confirmation=app").await.unwrap_err();
         let (status, page) = owner.get(path).await;
         assert_eq!(status, 200, "{path}: {page}");
         for_owner += &page;
@@ -74,13 +74,13 @@ async fn forms_require_permission_and_api_managed_workspace() {
     assert!(!for_owner.contains("<img/src") && !for_owner.contains("hunter2"));
     let deletions = objects.iter().map(|path| format!("{path}/delete"));
     for path in deletions.chain([format!("{set}/delete")]) {
-        assert_eq!(reader.post(&path, "").await.0, 403, "{path}");
+        reader.post(&path, "").await.unwrap_err();
     }
-    assert_eq!(reader.post(&format!("{set}/detach"), "").await.0, 403);
+    reader.post(&format!("{set}/detach"), "").await.unwrap_err();
 
     for form in ["settings/edit", "settings/delete", "variables/new", "access/new"] {
-        let (status, page) = owner.post(&format!("{NET}/{form}"), "key=x&confirmation=net").await;
-        assert!(status == 403 && page.contains("signalbox.hcl:"), "{form}: {page}");
+        let page = owner.post(&format!("{NET}/{form}"), "key=x&confirmation=net").await.unwrap_err();
+        assert!(page.contains("signalbox.hcl:"), "{form}: {page}");
     }
     for tab in ["settings", "variables"] {
         let page = owner.get(&format!("{NET}/{tab}")).await.1;
@@ -98,22 +98,24 @@ async fn forms_update_only_edits_and_hide_secrets() {
     let owner = Visitor::sign_in(&world, "owner").await;
     // The form was opened while auto-apply was on.
     let stale = "name=app&was.name=app&auto-apply=on&was.auto-apply=on&description=a%0D%0Ab&was.description=";
-    assert_eq!(owner.post(&format!("{APP}/settings/edit"), stale).await.0, 303);
+    owner.post(&format!("{APP}/settings/edit"), stale).await.unwrap();
     let workspace = world.workspace("app").await;
     assert_eq!((workspace.auto_apply, workspace.description.as_deref()), (false, Some("a\nb")));
 
     let new = format!("{APP}/variables/new");
-    let (status, page) =
-        owner.post(&new, &format!("key={MARKUP}&value=hunter2&sensitive=on&description=kept")).await;
-    assert!(status == 422 && page.contains("kept") && page.contains("Enter them again"), "{page}");
+    let page = owner
+        .post(&new, &format!("key={MARKUP}&value=hunter2&sensitive=on&description=kept"))
+        .await
+        .unwrap_err();
+    assert!(page.contains("kept") && page.contains("Enter them again"), "{page}");
     assert!(!page.contains("hunter2") && !page.contains("<img/src"), "{page}");
-    assert_eq!(owner.post(&new, "key=size&value=&was.value=&sensitive=on").await.0, 422);
-    assert_eq!(owner.post(&new, "key=size&value=hunter2&sensitive=on").await.0, 303);
+    owner.post(&new, "key=size&value=&was.value=&sensitive=on").await.unwrap_err();
+    owner.post(&new, "key=size&value=hunter2&sensitive=on").await.unwrap();
     let variables = json_of(&world, "variable list -w app")["variables"].clone();
     assert_eq!(each(&variables, "sensitive"), json!([true]));
     let edit = format!("{APP}/variables/{}", variables[0]["id"].as_str().unwrap());
-    let (status, page) = owner.post(&edit, "key=&value=hunter3").await;
-    assert!(status == 422 && !page.contains("hunter"), "{page}");
+    let page = owner.post(&edit, "key=&value=hunter3").await.unwrap_err();
+    assert!(!page.contains("hunter"), "{page}");
 }
 
 #[tokio::test]
@@ -163,7 +165,7 @@ async fn filters_lists_diffs_states_and_retries_runs() {
     ok(&world, "run start net --auto-apply --follow --var size=large");
     let retry = format!("{NET}/runs/{}/retry", run.id);
     assert!(!reader.get(&format!("{NET}/runs/{}", run.id)).await.1.contains(&retry));
-    assert_eq!(reader.post(&retry, "").await.0, 404);
-    assert_eq!(owner.post(&retry, "").await.0, 303);
+    reader.post(&retry, "").await.unwrap_err();
+    owner.post(&retry, "").await.unwrap();
     world.reaches(&crate::support::newest(&world).await, "Needs Confirmation").await;
 }

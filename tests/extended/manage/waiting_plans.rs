@@ -99,19 +99,16 @@ async fn confirmations_cover_only_warnings_that_were_shown() {
 
     let (visitor, path) =
         (Visitor::sign_in(&world, "owner").await, format!("/app/acme/workspaces/net/runs/{}", run.id));
-    let (status, html) = visitor.post(&format!("{path}/apply"), "warnings=").await;
-    assert!(status == 409 && html.contains("new warning") && html.contains("confirmed yet"), "{html}");
-    let keys = run.warning_keys().join(" ");
-    assert!(html.contains(&format!("name=\"warnings\" value=\"{keys}\"")), "{html}");
+    let html = visitor.post(&format!("{path}/apply"), "token=0000&applies=true").await.unwrap_err();
+    assert!(html.contains("Not done") && html.contains("confirmed yet"), "{html}");
 
     ok(&world, "freeze start net --reason incident");
-    assert_eq!(visitor.post(&format!("{path}/override"), "code=frozen&reason=x").await.0, 409);
+    let form = "code.frozen=frozen&reason=x";
+    visitor.post(&format!("{path}/override"), form).await.unwrap_err();
     let (status, _, stderr) = piped(&world, "operator", &format!("run confirm {}", run.id), "");
     assert!(status == 0 && stderr.contains("confirmed yet"), "{stderr}");
-    assert_eq!(
-        visitor.post(&format!("{path}/override"), &format!("code=frozen&reason=x&warnings={keys}")).await.0,
-        303
-    );
+    let shown = visitor.shown(&path, "/override").await;
+    visitor.post(&format!("{path}/override"), &format!("{form}&{shown}")).await.unwrap();
     world.reaches(&run, "Applied").await;
 }
 

@@ -116,6 +116,7 @@ pub(crate) fn planned_run() -> Run {
         configuration_version: Some(ConfigurationVersionId::from_entropy([4; 16])),
         options: RunOptions {
             change: None,
+            follows: None,
             agent_pool: None,
             commit: None,
             exclude_addrs: Vec::new(),

@@ -204,6 +204,14 @@ fn vcs_repo(settings: &PublicSettings) -> Option<serde_json::Value> {
     let (Some(repository), Some(Source::Git { url, .. })) = (&settings.vcs_repo, &settings.source) else {
         return None;
     };
+    let token = match &repository.host {
+        store::RepoHost::Client(client) => Some(client.sibling::<lifecycle::id::OAuthToken>().to_string()),
+        store::RepoHost::Connection(_) | store::RepoHost::Url(_) => None,
+    };
+    let connection = match &repository.host {
+        store::RepoHost::Connection(name) => Some(name),
+        store::RepoHost::Client(_) | store::RepoHost::Url(_) => token.as_ref(),
+    };
     Some(serde_json::json!({
         "identifier": repository.identifier,
         "display-identifier": repository.identifier,
@@ -211,7 +219,8 @@ fn vcs_repo(settings: &PublicSettings) -> Option<serde_json::Value> {
         "tags-regex": repository.tags_regex,
         "tags": repository.tags_regex.is_some(),
         "ingress-submodules": repository.ingress_submodules,
-        "oauth-token-id": repository.client.sibling::<lifecycle::id::OAuthToken>(),
+        "oauth-token-id": token,
+        "connection": connection,
         "repository-http-url": url.strip_suffix(".git"),
     }))
 }

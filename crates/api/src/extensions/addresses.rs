@@ -12,7 +12,10 @@ use crate::routes::states::current_state;
 pub(super) async fn list(on: OnWorkspace, _: AuthorizedRequest) -> Result<Plain<Vec<String>>> {
     let version = current_state(&on).await?;
     let resources = on.reader.api.store().blobs().state_resources(version.digest).await?;
-    Ok(Plain(resources.into_iter().map(|resource| resource.address).collect()))
+    let mut addresses = Vec::from_iter(resources.into_iter().map(|resource| resource.address));
+    // A deposed object has the address of its successor.
+    addresses.dedup();
+    Ok(Plain(addresses))
 }
 
 /// How long a request waits for the search index to take in the last run.

@@ -8,6 +8,7 @@ pub(crate) mod auto_apply_pauses;
 pub(crate) mod branches;
 mod changes;
 mod config_file;
+mod connections;
 mod controls;
 mod drift;
 mod effective_variables;
@@ -165,6 +166,9 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Reads a run with its checks, tasks, timeline, approvals, overrides, origin and remedies.")
             .includes(&RUN_INCLUDES)
             .to(run_view::show),
+        get("/api/signalbox/v1/organizations/{organization}/connections", Visible)
+            .summary("Lists the VCS connections that the caller may give a workspace.")
+            .to(connections::list),
         get("/api/signalbox/v1/organizations/{organization}/drift", Visible)
             .summary("Lists the last drift check of each workspace that has drift detection.")
             .parameters(&one_workspace::PARAMETERS)

@@ -1,16 +1,18 @@
 //! Applies a request's `vcs-repo` attribute to a workspace.
 
-use engine::{Engine, Refusal};
-use lifecycle::id::{OAuthTokenId, OrganizationId};
-use store::{OAuthClient, Object, ObjectFilter, Settings, Source, VcsRepo};
+use engine::Refusal;
+use lifecycle::id::OrganizationId;
+use store::{Settings, Source, VcsRepo};
 use wire::{Patch, VcsRepoSettings};
 
 use crate::jsonapi::Result;
+use crate::reader::Reader;
+use crate::repositories::{Choices, Located};
 
 /// A change of the repository, with the connections that it may use.
 pub(super) struct RepositoryPatch {
     patch: Patch<VcsRepoSettings>,
-    clients: Vec<Object<OAuthClient>>,
+    choices: Choices,
 }
 
 fn invalid(pointer: &'static str, detail: &str) -> Refusal {
@@ -19,20 +21,17 @@ fn invalid(pointer: &'static str, detail: &str) -> Refusal {
 
 impl RepositoryPatch {
     pub(super) async fn new(
-        engine: &Engine,
+        reader: &Reader,
         organization: OrganizationId,
         patch: Patch<VcsRepoSettings>,
     ) -> Result<Self> {
         Ok(match patch {
             // Some clients send an empty object for none.
             Patch::Set(empty) if empty == VcsRepoSettings::default() => {
-                Self { patch: Patch::Keep, clients: Vec::new() }
+                Self { patch: Patch::Keep, choices: Choices::default() }
             }
-            Patch::Set(_) => Self {
-                patch,
-                clients: engine.store().all_matching(&ObjectFilter::within(organization)).await?,
-            },
-            Patch::Keep | Patch::Clear => Self { patch, clients: Vec::new() },
+            Patch::Set(_) => Self { patch, choices: Choices::of(reader, organization).await? },
+            Patch::Keep | Patch::Clear => Self { patch, choices: Choices::default() },
         })
     }
 
@@ -42,44 +41,25 @@ impl RepositoryPatch {
             Patch::Keep => {}
             Patch::Clear => (settings.vcs_repo, settings.source) = (None, None),
             Patch::Set(wanted) => {
-                let (repository, client) = self.merge(wanted.clone(), settings.vcs_repo.take())?;
-                settings.source = Some(Source::Git {
-                    url: client.clone_url(&repository.identifier),
-                    reference: repository.reference(),
-                });
+                let (repository, url) = self.merge(wanted.clone(), settings.vcs_repo.take())?;
+                settings.source = Some(Source::Git { url, reference: repository.reference() });
                 settings.vcs_repo = Some(repository);
             }
         }
         engine::repositories::check_trigger_settings(settings)
     }
 
-    fn merge(
-        &self,
-        wanted: VcsRepoSettings,
-        old: Option<VcsRepo>,
-    ) -> Result<(VcsRepo, &OAuthClient), Refusal> {
+    fn merge(&self, wanted: VcsRepoSettings, old: Option<VcsRepo>) -> Result<(VcsRepo, String), Refusal> {
         let given = |text: Option<String>| text.filter(|text| !text.is_empty());
         if given(wanted.github_app_installation_id).is_some() {
             let detail = "a GitHub App can only be used in the config file; set oauth-token-id";
             return Err(invalid("/data/attributes/vcs-repo/github-app-installation-id", detail));
         }
-        let id = match given(wanted.oauth_token_id) {
-            Some(token) => token.parse().ok().map(OAuthTokenId::sibling),
-            None => old.as_ref().map(|old| old.client),
-        };
-        let unknown = || {
-            invalid(
-                "/data/attributes/vcs-repo/oauth-token-id",
-                "the ID of one of this organization's OAuth tokens is required",
-            )
-        };
-        let client = self.clients.iter().find(|client| Some(client.id) == id).ok_or_else(unknown)?;
-        let identifier =
-            wanted.identifier.or(old.as_ref().map(|old| old.identifier.clone())).unwrap_or_default();
-        vcs_types::check_identifier(&identifier)
-            .map_err(|why| invalid("/data/attributes/vcs-repo/identifier", why))?;
+        let connection = given(wanted.oauth_token_id).or(wanted.connection);
+        let Located { host, identifier, url } =
+            self.choices.locate(wanted.identifier.as_deref(), connection.as_deref(), old.as_ref())?;
         let repository = VcsRepo {
-            client: client.id,
+            host,
             identifier,
             branch: wanted.branch.apply(old.as_ref().map(|old| old.branch.clone())).unwrap_or_default(),
             ingress_submodules: wanted
@@ -90,7 +70,7 @@ impl RepositoryPatch {
         };
         match source_fetch::reference_error(&repository.reference()) {
             Some(why) => Err(invalid("/data/attributes/vcs-repo/branch", why)),
-            None => Ok((repository, &client.data)),
+            None => Ok((repository, url)),
         }
     }
 }

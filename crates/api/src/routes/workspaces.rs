@@ -125,7 +125,6 @@ async fn create(
     ask: AuthorizedRequest<Body<WorkspaceSettings>>,
 ) -> Result<Created<One<WorkspaceAttributes>>> {
     let Data { attributes, relationships, .. } = ask.body.data;
-    let engine = on.reader.api.engine();
     let project = on.project(relationships.id("project").map(identity).transpose()?).await?;
     let mut request = WorkspaceRequest {
         name: attributes.name.clone().apply(None).unwrap_or_default(),
@@ -142,7 +141,7 @@ async fn create(
     CommandPatch::new(on.reader.api.admin(), &attributes, &ask.headers)
         .await?
         .apply(&mut request.settings)?;
-    let repository = RepositoryPatch::new(engine, on.organization, attributes.vcs_repo.clone()).await?;
+    let repository = RepositoryPatch::new(&on.reader, on.organization, attributes.vcs_repo.clone()).await?;
     let inherited = on.reader.user.authorizer.default_execution_mode(on.organization, project.id);
     workspace_settings::apply(attributes, inherited, &mut request.settings)?;
     repository.apply(&mut request.settings)?;
@@ -179,7 +178,7 @@ async fn change<By>(
     }
     let commands = CommandPatch::new(on.reader.api.admin(), &attributes, &request.headers).await?;
     let repository =
-        RepositoryPatch::new(engine, on.workspace.organization, attributes.vcs_repo.clone()).await?;
+        RepositoryPatch::new(&on.reader, on.workspace.organization, attributes.vcs_repo.clone()).await?;
     let change = move |workspace: &mut store::Workspace, settings: &mut Settings| {
         if let Patch::Set(name) = name {
             workspace.name = name;

@@ -117,15 +117,15 @@ pub(crate) struct WorkspaceOptions {
     /// A variable file, relative to the working directory; repeatable. Replaces the current list
     #[arg(long, value_name = "FILE")]
     pub(crate) var_file: Option<Vec<String>>,
-    /// The VCS repository to connect
-    #[arg(long, value_name = "OWNER/NAME")]
+    /// The repository to connect: a git URL, or OWNER/NAME on a connection
+    #[arg(long, value_name = "REPOSITORY")]
     pub(crate) repository: Option<String>,
     /// The branch to track
     #[arg(long, value_name = "BRANCH")]
     pub(crate) branch: Option<String>,
-    /// The OAuth token ID of the repository's VCS connection
-    #[arg(long, value_name = "ID")]
-    pub(crate) oauth_token_id: Option<String>,
+    /// The repository's connection: its name in the config file, or an OAuth token ID
+    #[arg(long, visible_alias = "oauth-token-id", value_name = "NAME")]
+    pub(crate) connection: Option<String>,
     /// Apply plans without confirmation
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) auto_apply: Option<bool>,

@@ -13,7 +13,7 @@ fn settings(name: Option<String>, options: &WorkspaceOptions) -> WorkspaceSettin
     let options = options.clone();
     let repository = VcsRepoSettings {
         identifier: options.repository,
-        oauth_token_id: options.oauth_token_id,
+        connection: options.connection,
         branch: patch(options.branch),
         ..VcsRepoSettings::default()
     };

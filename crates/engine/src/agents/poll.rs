@@ -206,7 +206,8 @@ async fn claim(
     while let Some(Ticket { run, stage, .. }) =
         context.capacity.board.take_offer(caller.pool, site, may_start)
     {
-        let update = JobUpdate { site: Some(site.to_owned()), ..JobUpdate::default() };
+        let update =
+            JobUpdate { pool: Some(caller.pool), site: Some(site.to_owned()), ..JobUpdate::default() };
         if let Some(record) =
             context.store.change_job(run, stage, JobEvent::Claim(caller.id), context.now(), update).await?
         {
@@ -233,7 +234,8 @@ async fn claim_own(
                     "the plan's platform and data directory were {required}, and this agent's are {site}; start a new run"
                 )));
             }
-            let update = JobUpdate { site: Some(site.to_owned()), ..JobUpdate::default() };
+            let update =
+                JobUpdate { pool: Some(caller.pool), site: Some(site.to_owned()), ..JobUpdate::default() };
             let claimed =
                 context.store.change_job(run, stage, JobEvent::Claim(caller.id), context.now(), update);
             claimed.await?.ok_or(AgentError::Withdrawn)?.job

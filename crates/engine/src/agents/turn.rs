@@ -56,6 +56,9 @@ pub(crate) async fn turn(
         return Ok(change(event, JobUpdate::default()).await?);
     }
     if record.job.state == JobState::Offered {
+        if run.entry().awaits_agent() == Some(Stage::Plan) && Box::pin(context.follow_pool(run)).await? {
+            return Ok(Progress::Changed);
+        }
         let workspace = context.store.workspace(run.workspace).await?;
         if let Err(refusal) = context.settings.pool_for(&workspace, record.pool).await {
             let why = match refusal.into() {

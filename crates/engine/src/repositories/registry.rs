@@ -9,7 +9,9 @@ use config::schedule::Schedule;
 use config::{Config, DriftConfig, PolicySource};
 use futures::future::BoxFuture;
 use lifecycle::id::{OAuthClientId, WorkspaceId};
-use store::{ExecutionMode, OAuthClient, Object, Origin, RunTrigger, Settings, StoredRelations, Workspace};
+use store::{
+    ExecutionMode, OAuthClient, Object, Origin, RepoHost, RunTrigger, Settings, StoredRelations, Workspace,
+};
 use vcs_types::{Connection, Credentials, Secret, Site};
 use watcher_rules::Dependencies;
 
@@ -37,7 +39,7 @@ impl Repositories {
                     readers: Vec::new(),
                 };
                 builder.add_config(&config).await?;
-                builder.add_api().await?;
+                builder.add_api(&config).await?;
                 builder.add_removed().await?;
                 builder.edges.extend(&builder.triggers);
                 builder.registry.dependencies = Dependencies::new(builder.edges);
@@ -216,7 +218,7 @@ impl Builder<'_> {
         Ok(())
     }
 
-    async fn add_api(&mut self) -> Result<(), store::Error> {
+    async fn add_api(&mut self, config: &Config) -> Result<(), store::Error> {
         for trigger in self.repositories.store.readable_objects::<RunTrigger>().await? {
             self.triggers.extend(trigger.parent.parse().ok().map(|id| (id, trigger.data.source)));
         }
@@ -228,7 +230,7 @@ impl Builder<'_> {
                         .connections
                         .entry(connection.name.clone())
                         .or_insert_with(|| connection.clone());
-                    clients.insert(client.id, (connection, client.data));
+                    clients.insert(client.id, connection);
                 }
                 Err(error) if error.is_transient() => return Err(error),
                 Err(error) => {
@@ -246,7 +248,9 @@ impl Builder<'_> {
                     .map(|schedule| DriftConfig { schedule, ignore: Vec::new() });
                 self.registry.timetables.insert(workspace.id, Timetable { schedules: Vec::new(), drift });
             }
-            if settings.vcs_repo.is_some() && self.add_api_watch(&workspace, &settings, &clients).is_none() {
+            if settings.vcs_repo.is_some()
+                && self.add_api_watch(config, &workspace, &settings, &clients).is_none()
+            {
                 tracing::error!(workspace = %workspace.name, "cannot watch the workspace's repository; set its vcs-repo again");
                 self.registry.incomplete = true;
             }
@@ -256,19 +260,30 @@ impl Builder<'_> {
 
     fn add_api_watch(
         &mut self,
+        config: &Config,
         workspace: &Workspace,
         settings: &Settings,
-        clients: &HashMap<OAuthClientId, (Arc<Connection>, OAuthClient)>,
+        clients: &HashMap<OAuthClientId, Arc<Connection>>,
     ) -> Option<()> {
         let repository = settings.vcs_repo.as_ref()?;
-        let (connection, client) = clients.get(&repository.client)?;
-        let url = client.clone_url(&repository.identifier);
-        let watch = api_settings::watch(workspace, settings, repository, &url).ok()?;
-        let organization =
-            self.repositories.authorizer().organization_name(workspace.organization).to_owned();
-        let tenant = Some(Tenant { organization, reach: self.repositories.egress_policy });
         let link =
-            Some(Link { connection: connection.clone(), identifier: repository.identifier.clone(), tenant });
+            |connection, tenant| Link { connection, identifier: repository.identifier.clone(), tenant };
+        let link = match &repository.host {
+            RepoHost::Client(id) => {
+                let organization =
+                    self.repositories.authorizer().organization_name(workspace.organization).to_owned();
+                let tenant = Tenant { organization, reach: self.repositories.egress_policy };
+                Some(link(clients.get(id)?.clone(), Some(tenant)))
+            }
+            RepoHost::Connection(name) => Some(link(Arc::new(config.connections.get(name)?.clone()), None)),
+            RepoHost::Url(_) => None,
+        };
+        let identifier = &repository.identifier;
+        let url = link
+            .as_ref()
+            .map_or_else(|| identifier.clone(), |link| link.connection.site.clone_url(identifier));
+        let mut watch = api_settings::watch(workspace, settings, repository, &url).ok()?;
+        watch.pull_requests = watch.pull_requests.filter(|_| link.is_some());
         self.add_watch(Remote { url, link, environment: [].into() }, watch);
         Some(())
     }

@@ -37,6 +37,28 @@ impl Context {
         self.store.reassign(run.id, pool, fetches).await.map(|()| true)
     }
 
+    /// Moves a plan that no agent has claimed to the pool that its workspace now has. Returns whether the pools differed.
+    ///
+    /// An apply stays, because its plan was made with the credentials and the paths of its pool.
+    pub(crate) async fn follow_pool(&self, run: &Run) -> Result<bool, store::Error> {
+        let workspace = self.store.workspace(run.workspace).await?;
+        let Some(settings) = unless_refused(self.settings.for_new_run(&workspace).await)? else {
+            return Ok(false);
+        };
+        let Some(pool) = unless_refused(self.settings.choose_pool(&workspace, &settings).await)? else {
+            return Ok(false);
+        };
+        let is_local = self.authorizer().execution_mode(&workspace, &settings) == ExecutionMode::Local;
+        if is_local
+            || pool.as_ref().map(|pool| pool.id) == run.options.agent_pool.as_ref().map(|pool| pool.id)
+        {
+            return Ok(false);
+        }
+        self.refresh_credentials(run).await?;
+        self.capacity.board.remove(run.id);
+        self.store.reassign(run.id, pool, run.facts.fetches).await.map(|()| true)
+    }
+
     /// Updates only the environment and the SSH key of a run that has left the queue.
     pub(crate) async fn refresh_credentials(&self, run: &Run) -> Result<(), store::Error> {
         let Some((_, queued, current)) = self.old_and_current(run).await? else { return Ok(()) };

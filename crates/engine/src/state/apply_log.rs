@@ -4,6 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead as _, BufReader, Read};
 
 use apply_progress::{Event, Operation, ProgressLine};
+use lifecycle::Stage;
+use store::Run;
+
+use crate::context::Context;
+use crate::logs::log;
 
 /// A provisioner can write a log of any length.
 const MAX_BYTES: u64 = 256 << 20;
@@ -29,6 +34,9 @@ pub(crate) struct ApplyLog {
     pub(crate) progress: BTreeMap<String, Progress>,
     /// The addresses whose last change has no reported end.
     unfinished: BTreeSet<String>,
+    /// The addresses whose provisioner has started. If that fails, the object stays in the state as tainted.
+    provisioned: BTreeSet<String>,
+    pub(crate) destroyed: BTreeSet<String>,
 }
 
 impl ApplyLog {
@@ -43,6 +51,7 @@ impl ApplyLog {
                 self.progress.insert(address.clone(), Progress::Created { id: verbatim_id(text) });
             }
             (_, Event::Started) => drop(self.progress.entry(address.clone()).or_insert(Progress::Started)),
+            (Operation::Destroy, Event::Completed(_)) => drop(self.destroyed.insert(address.clone())),
             (_, Event::Completed(_)) => {}
         }
         if event == Event::Started {
@@ -50,6 +59,16 @@ impl ApplyLog {
         } else {
             self.unfinished.remove(&address);
         }
+    }
+
+    /// The addresses at which a new object exists.
+    pub(crate) fn created(&self) -> BTreeSet<String> {
+        let exists = |(address, progress): &(&String, &Progress)| match progress {
+            Progress::Created { .. } => true,
+            Progress::Creating => self.provisioned.contains(*address),
+            Progress::Started => false,
+        };
+        self.progress.iter().filter(exists).map(|(address, _)| address.clone()).collect()
     }
 
     pub(crate) fn describe_unfinished(&self) -> Option<String> {
@@ -77,10 +96,22 @@ pub(crate) fn read(log: impl Read, is_planned: impl Fn(&str) -> bool) -> ApplyLo
         };
         if let Some(progress) = ProgressLine::parse(plain).filter(is_relevant) {
             found.add(progress, plain);
+        } else if let Some((address, _)) = plain.split_once(": Provisioning with '")
+            && found.progress.get(address) == Some(&Progress::Creating)
+        {
+            found.provisioned.insert(address.to_owned());
         }
         line.clear();
     }
     found
+}
+
+/// The progress in a run's stored log, which is empty if the run has none.
+pub(crate) async fn of_run(context: &Context, run: &Run) -> Result<ApplyLog, store::Error> {
+    const MAX_IN_MEMORY: u64 = 64 << 20;
+    let Some(log) = log::open(context, run, Stage::Apply).await? else { return Ok(ApplyLog::default()) };
+    let read = move || read(log.read(0, MAX_IN_MEMORY).unwrap_or_default().as_slice(), |_| true);
+    async_util::spawn_blocking(read).await.map_err(|_| store::Error::Closed)
 }
 
 /// The ID at the end of a line, unless it may have been masked, escaped or cut.

@@ -12,6 +12,7 @@ use crate::Engine;
 use crate::context::Context;
 use crate::logs::secrets;
 use crate::run_data::stored_plan;
+use crate::state::apply_log;
 
 impl Engine {
     /// Waits up to `time_limit` for an index update, and returns the workspaces that are still outdated.
@@ -107,9 +108,12 @@ async fn addresses_after(context: &Context, run: &Run) -> Result<BTreeSet<String
     };
     let applied = match run.state {
         State::Applied => Applied::Completely,
-        _ if run.has_launched_apply() => Applied::Partly,
+        _ if run.has_launched_apply() => {
+            let log = apply_log::of_run(context, run).await?;
+            Applied::Partly { created: log.created(), destroyed: log.destroyed }
+        }
         _ => Applied::Nothing,
     };
-    stored_plan::read(&context.store, json, move |mut json| inventory::resources_after(&mut json, applied))
+    stored_plan::read(&context.store, json, move |mut json| inventory::resources_after(&mut json, &applied))
         .await
 }

@@ -124,10 +124,11 @@ impl World {
         let user = Principal::User(person.name());
         let shown =
             (route == Route::Bulk).then(|| self.readiness().into_iter().find(|(one, _)| one.id == run));
-        let token = shown
-            .flatten()
-            .map(|(run, readiness)| ReviewStatus::of(&run, &readiness).token)
-            .unwrap_or_default();
+        let shown = shown.flatten();
+        let token =
+            shown.as_ref().map(|(run, readiness)| ReviewStatus::of(run, readiness).token).unwrap_or_default();
+        // Whichever effect the user expects, the engine has that effect or refuses.
+        let applies = (route == Route::Bulk).then_some(person != Person::Bob);
         if route == Route::OverrideFreeze && person == Person::Owner {
             let outside = &mut *self.outside.lock();
             outside.ledger.run(run).overridden.extend(outside.settings.controls.freezes(now()));
@@ -136,12 +137,17 @@ impl World {
             Route::Confirm => engine.confirm(user, run, None, None).await,
             Route::Apply => engine.act(user, run, RunAction::Apply, None).await,
             Route::Bulk => {
-                engine.confirm_selected(user, Selected { run, token: &token, is_explicit: true }, None).await
+                engine
+                    .confirm_selected(user, Selected { run, token: &token, applies, is_explicit: true }, None)
+                    .await
             }
             Route::OverrideFreeze => engine.confirm(user, run, None, Some("urgent".to_owned())).await,
         });
         match reply.map(|run| run.state.waits_for_person()) {
             Some(true) if route == Route::Apply => self.fail("an apply was accepted, but waits"),
+            Some(false) if applies == Some(false) => {
+                self.fail("a confirmation that was said to wait started an apply")
+            }
             Some(true) => self.oracle.count("confirmations that were only recorded"),
             Some(false) => self.oracle.count("confirmations that started an apply"),
             None => {}

@@ -65,6 +65,8 @@ pub struct JobRecord {
 /// The fields to update with a job's event. `None` leaves a field unchanged.
 #[derive(Debug, Clone, Default)]
 pub struct JobUpdate {
+    /// The pool of the agent that claims the job. The event fails if the job has moved to another one.
+    pub pool: Option<AgentPoolId>,
     /// See [`JobRecord::site`].
     pub site: Option<String>,
     /// See [`JobRecord::log_start`].

@@ -42,7 +42,8 @@ mod vcs;
 mod workspace;
 
 pub use self::vcs::{
-    Cause, ForgeLinks, OAuthClient, PinnedCommit, PlannedMerge, PullRequestLink, ReviewComparison, VcsRepo,
+    Cause, ForgeLinks, OAuthClient, PinnedCommit, PlannedMerge, PullRequestLink, RepoHost, ReviewComparison,
+    VcsRepo,
 };
 pub use agent::{Agent, AgentDescription, JobRecord, JobUpdate};
 pub use agent_pool::AgentPool;

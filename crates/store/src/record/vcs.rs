@@ -140,9 +140,10 @@ impl ReviewComparison {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct VcsRepo {
-    /// The connection.
-    pub client: OAuthClientId,
-    /// The repository's `owner/name`.
+    /// How the repository is reached.
+    #[serde(flatten)]
+    pub host: RepoHost,
+    /// The repository's `owner/name`, or its URL if it has no connection.
     pub identifier: String,
     /// Empty for the default branch.
     pub branch: String,
@@ -150,6 +151,18 @@ pub struct VcsRepo {
     pub tags_regex: Option<String>,
     /// Whether submodules are fetched.
     pub ingress_submodules: bool,
+}
+
+/// How the repository of a workspace that is managed through the API is reached.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RepoHost {
+    /// Through a connection that is managed through the API.
+    Client(OAuthClientId),
+    /// Through the config file's connection with this name.
+    Connection(String),
+    /// By git alone, at this URL.
+    Url(String),
 }
 
 impl VcsRepo {
@@ -175,13 +188,6 @@ pub struct OAuthClient {
     pub token: Digest,
     /// The blob with the webhook secret.
     pub webhook_secret: Option<Digest>,
-}
-
-impl OAuthClient {
-    /// The clone URL of one of its repositories.
-    pub fn clone_url(&self, identifier: &str) -> String {
-        format!("{}/{identifier}.git", self.http_url.trim_end_matches('/'))
-    }
 }
 
 impl ObjectData for OAuthClient {

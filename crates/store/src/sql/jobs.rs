@@ -41,6 +41,10 @@ pub(crate) async fn of(db: &mut Db, run: RunId, stage: Stage) -> Result<Option<J
     select.bind(run.to_string()).bind(stage.as_str()).fetch_optional(db).await?.as_ref().map(read).transpose()
 }
 
+pub(crate) async fn remove(db: &mut Db, run: RunId) -> Result<(), Error> {
+    query("DELETE FROM jobs WHERE run = $1").bind(run.to_string()).execute(db).await.map(drop)
+}
+
 pub(crate) async fn open(db: &mut Db) -> Result<Vec<JobRecord>, Error> {
     let select = "SELECT run AS id, jobs.* FROM jobs WHERE state IN ('offered', 'claimed', 'started') \
         AND EXISTS (SELECT 1 FROM runs WHERE runs.id = jobs.run AND runs.final = 0)";

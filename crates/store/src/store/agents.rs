@@ -125,7 +125,8 @@ async fn job_after(
 ) -> Result<Option<JobRecord>, Error> {
     tx.invalidate_nothing();
     let Some(before) = sql::jobs::of(tx.sql(), run, stage).await? else { return Ok(None) };
-    let Some(job) = before.job.after(event, now) else { return Ok(None) };
+    let is_in_pool = update.pool.is_none_or(|pool| pool == before.pool);
+    let Some(job) = before.job.after(event, now).filter(|_| is_in_pool) else { return Ok(None) };
     let granted = before.execution.filter(|_| job.epoch == before.job.epoch);
     if granted.is_some() && update.execution.is_some() && granted != update.execution {
         return Ok(None);

@@ -5,8 +5,9 @@ use std::collections::{HashMap, HashSet};
 use jiff::Timestamp;
 use lifecycle::gate::{Approval, Denied, Permit};
 use lifecycle::id::{RunEventId, RunId, WorkspaceId};
+use lifecycle::job::JobState;
 use lifecycle::readiness::Stall;
-use lifecycle::{Event, Rule, State, queue};
+use lifecycle::{Event, Rule, Stage, State, queue};
 
 use super::{Change, Records, Store, controls, flags, gate, rollout};
 use crate::consent_inputs::Lapses;
@@ -86,15 +87,20 @@ impl Store {
         self.write(Lapses::AsFound, move |tx| Box::pin(launch(tx, checked))).await
     }
 
-    /// Moves a run that is still pending to another agent pool, or to the daemon. `fetches` replaces that fact.
+    /// Moves a run to another agent pool, or to the daemon, unless its plan has started or is claimed. `fetches` replaces that fact.
     pub async fn reassign(&self, run: RunId, pool: Option<ChosenPool>, fetches: bool) -> Result<(), Error> {
         self.write(Lapses::Nowhere, move |tx| {
             Box::pin(async move {
                 let mut run = sql::runs::by_id(tx.sql(), run).await?;
                 tx.invalidate_only(run.workspace);
-                if run.state != State::Pending {
+                let job = sql::jobs::of(tx.sql(), run.id, Stage::Plan).await?;
+                let is_unclaimed = job.is_none_or(|record| record.job.state == JobState::Offered);
+                if run.state != State::Pending
+                    && !(run.entry().awaits_agent() == Some(Stage::Plan) && is_unclaimed)
+                {
                     return Ok(());
                 }
+                sql::jobs::remove(tx.sql(), run.id).await?;
                 run.facts.on_agent = pool.is_some();
                 run.facts.fetches = fetches;
                 run.options.agent_pool = pool.map(Box::new);

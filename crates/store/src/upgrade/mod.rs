@@ -7,6 +7,7 @@
 mod plan_hazards;
 mod run_facts;
 mod run_plans;
+mod trigger_messages;
 
 use serde_json::Value;
 
@@ -27,11 +28,13 @@ pub enum UpgradeStep {
     Baselines = 4,
     /// Turns the hazard that a plan was made under into a flag.
     PlanHazards = 5,
+    /// Cuts the name of the upstream workspace from the message of a triggered run.
+    TriggerMessages = 6,
 }
 
 /// Until these are done, runs may be unreadable.
-pub(crate) const OF_ROWS: [UpgradeStep; 3] =
-    [UpgradeStep::RunFacts, UpgradeStep::RunPlans, UpgradeStep::PlanHazards];
+pub(crate) const OF_ROWS: [UpgradeStep; 4] =
+    [UpgradeStep::RunFacts, UpgradeStep::RunPlans, UpgradeStep::PlanHazards, UpgradeStep::TriggerMessages];
 
 /// How many rows one statement examines, because PostgreSQL must answer in time even if none of them matches.
 const BATCH: usize = 500;
@@ -58,13 +61,19 @@ pub(crate) async fn are_rows_current(db: &mut Db) -> Result<bool, Error> {
 /// Takes the steps of [`OF_ROWS`] that are due. Requires an open transaction.
 pub(crate) async fn convert_rows(db: &mut Db) -> Result<(), Error> {
     permit_rewrites(db, true).await?;
-    for (step, rewrite) in
-        OF_ROWS.into_iter().zip([run_facts::REWRITE, run_plans::REWRITE, plan_hazards::REWRITE])
-    {
+    for (step, rewrite) in [
+        (UpgradeStep::RunFacts, run_facts::REWRITE),
+        (UpgradeStep::RunPlans, run_plans::REWRITE),
+        (UpgradeStep::PlanHazards, plan_hazards::REWRITE),
+    ] {
         if is_due(db, step).await? {
             rewrite.apply(db).await?;
             finish(db, step).await?;
         }
+    }
+    if is_due(db, UpgradeStep::TriggerMessages).await? {
+        trigger_messages::shorten(db).await?;
+        finish(db, UpgradeStep::TriggerMessages).await?;
     }
     permit_rewrites(db, false).await
 }

@@ -29,6 +29,7 @@ pub(crate) async fn run_round_trips_with_options(store: Store) {
         },
         options: RunOptions {
             change: Some(store::change_id(&["push"])),
+            follows: None,
             agent_pool: None,
             commit: None,
             exclude_addrs: Vec::new(),

@@ -3,7 +3,7 @@
 use axum::extract::{Form, Path};
 use axum::response::Response;
 use client::{Client, Workspace};
-use wire::{Patch, Project, VcsRepoSettings, WorkspaceSettings};
+use wire::{Patch, Project, RepositoryChoices, VcsRepoSettings, WorkspaceSettings};
 
 use crate::fields::Submitted;
 use crate::form::{Field, FormPage, lines, require};
@@ -13,11 +13,9 @@ use crate::session::CurrentUser;
 use crate::workspace_head::{WorkspaceHeader, WorkspacePath, can_create_in};
 
 /// `projects` are those that the workspace can be put in.
-fn fields(workspace: Option<&Workspace>, projects: &[Project]) -> Vec<Field> {
+fn fields(workspace: Option<&Workspace>, projects: &[Project], choices: &RepositoryChoices) -> Vec<Field> {
     let text = |of: fn(&Workspace) -> &str| workspace.map_or("", of);
     let is = |of: fn(&Workspace) -> bool| workspace.is_some_and(of);
-    let repository =
-        |member: &str| workspace.and_then(|one| one.vcs_repo.as_ref()?[member].as_str()).unwrap_or_default();
     let default_project =
         projects.iter().find(|project| project.is_unified).map_or("", |project| &project.id);
     let project =
@@ -26,7 +24,7 @@ fn fields(workspace: Option<&Workspace>, projects: &[Project]) -> Vec<Field> {
         workspace.filter(|one| one.setting_overwrites.execution_mode).map_or("", |one| &one.execution_mode);
     let engines = [("terraform", "Terraform"), ("tofu", "OpenTofu")];
     let var_files = workspace.map(|one| one.commands.var_files.join("\n")).unwrap_or_default();
-    vec![
+    let mut fields = vec![
         Field::line("name", "Name", text(|one| &one.name)).required(true).help("Letters, digits, - and _."),
         Field::area("description", "Description", text(|one| one.description.as_deref().unwrap_or_default())),
         Field::select(
@@ -35,6 +33,9 @@ fn fields(workspace: Option<&Workspace>, projects: &[Project]) -> Vec<Field> {
             project,
             projects.iter().map(|one| (one.id.as_str(), one.name.as_str())),
         ),
+    ];
+    fields.extend(repository_fields(workspace, choices));
+    fields.extend([
         Field::line("working-directory", "Working directory", text(|one| &one.working_directory)),
         Field::select(
             "engine",
@@ -52,11 +53,6 @@ fn fields(workspace: Option<&Workspace>, projects: &[Project]) -> Vec<Field> {
         ),
         Field::area("var-files", "Variable files", &var_files)
             .help("One per line, relative to the working directory."),
-        Field::line("identifier", "Repository", repository("identifier"))
-            .help("owner/name. Leave it empty to upload the configuration with each run."),
-        Field::line("branch", "Branch", repository("branch")),
-        Field::line("oauth-token-id", "OAuth token ID", repository("oauth-token-id"))
-            .help("Of the repository's VCS connection."),
         Field::checkbox("auto-apply", "Apply plans without confirmation", is(|one| one.auto_apply)),
         Field::checkbox(
             "allow-destroy-plan",
@@ -68,13 +64,45 @@ fn fields(workspace: Option<&Workspace>, projects: &[Project]) -> Vec<Field> {
             "Check for drift every day",
             is(|one| one.assessments_enabled),
         ),
-    ]
+    ]);
+    fields
+}
+
+/// None if the user can connect no repository, and the workspace has none.
+fn repository_fields(workspace: Option<&Workspace>, choices: &RepositoryChoices) -> Vec<Field> {
+    let repository =
+        |member: &str| workspace.and_then(|one| one.vcs_repo.as_ref()?[member].as_str()).unwrap_or_default();
+    if choices.connections.is_empty() && !choices.allows_urls && repository("identifier").is_empty() {
+        return Vec::new();
+    }
+    let current = repository("connection");
+    let named =
+        choices.connections.iter().map(|one| (one.id.as_str(), format!("{} ({})", one.name, one.url)));
+    let mut connections = Vec::from_iter(named);
+    if !current.is_empty() && connections.iter().all(|(id, _)| *id != current) {
+        connections.push((current, current.to_owned()));
+    }
+    let connection = (!connections.is_empty()).then(|| {
+        let named = connections.iter().map(|(id, name)| (*id, name.as_str()));
+        Field::select("connection", "Connection", current, [("", "By the URL")].into_iter().chain(named))
+            .help("Reads a private repository, and plans its pull requests.")
+    });
+    let help = match connection {
+        Some(_) => {
+            "A git URL, or owner/name on the connection. Leave it empty to upload the configuration with each run."
+        }
+        None => "A git URL. Leave it empty to upload the configuration with each run.",
+    };
+    let identifier = Field::line("identifier", "Repository", repository("identifier")).help(help);
+    let branch =
+        Field::line("branch", "Branch", repository("branch")).help("Leave it empty for the default branch.");
+    [Some(identifier), connection, Some(branch)].into_iter().flatten().collect()
 }
 
 fn settings(submitted: &Submitted) -> WorkspaceSettings {
     let repository = VcsRepoSettings {
         identifier: submitted.changed("identifier").apply(None),
-        oauth_token_id: submitted.changed("oauth-token-id").apply(None),
+        connection: submitted.changed("connection").apply(None),
         branch: submitted.changed("branch"),
         ..VcsRepoSettings::default()
     };
@@ -108,10 +136,8 @@ async fn creation_form(visitor: &CurrentUser, organization: &str) -> Result<(Cli
     require(!projects.is_empty(), "create workspaces")?;
     let frame = Layout::new(visitor, organization, "workspaces");
     let parent = ("Workspaces".to_owned(), format!("/app/{organization}/workspaces"));
-    Ok((
-        client,
-        FormPage::new(frame, "New workspace", parent, fields(None, &projects)).button("Create workspace"),
-    ))
+    let fields = fields(None, &projects, &client.repository_choices().await?);
+    Ok((client, FormPage::new(frame, "New workspace", parent, fields).button("Create workspace")))
 }
 
 pub(super) async fn new(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Response> {
@@ -141,8 +167,8 @@ async fn edit_form(
     let own = head.workspace.relationships.project.to_one().map(|project| &project.id);
     let mut projects = client.projects().await?;
     projects.retain(|project| can_create_in(project) || Some(&project.id) == own);
-    let form =
-        FormPage::new(frame, "Edit settings", head.link_to_tab(), fields(Some(&head.workspace), &projects));
+    let fields = fields(Some(&head.workspace), &projects, &client.repository_choices().await?);
+    let form = FormPage::new(frame, "Edit settings", head.link_to_tab(), fields);
     Ok((client, head, form))
 }
 
