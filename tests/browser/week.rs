@@ -58,7 +58,7 @@ impl Team {
     async fn opens(&self, browser: &Browser, workspace: &str, message: &str, label: &str) {
         let run = wait_for(&format!("{message} is {label} in {workspace}"), async || {
             let run = self.world.workspace(workspace).await.current_run?;
-            (run.message.contains(message) && run.state_label().starts_with(label)).then_some(run)
+            (run.message.contains(message) && run.label().starts_with(label)).then_some(run)
         })
         .await;
         browser.clicks(".top a[href$='/runs']").await;

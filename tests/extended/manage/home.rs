@@ -158,8 +158,8 @@ async fn run_show_says_each_thing_once() {
 }
 
 async fn status_of(world: &World, workspace: &str) -> &'static str {
-    let id = world.workspace(workspace).await.resource.id;
-    world.client("reader").workspace_status(&id).await.unwrap().summary.label()
+    world.workspace(workspace).await;
+    world.client("reader").workspace_with_status(workspace).await.unwrap().status.summary.label()
 }
 
 #[tokio::test]
