@@ -99,7 +99,7 @@ async fn bulk_confirm_highlights_and_skips_replacement() {
         audit(&browser, looks, &format!("change-confirm-{name}")).await;
         if name == "wide" {
             browser.clicks("#confirm button").await;
-            browser.shows(".notice.good", "You confirmed 29 runs").await;
+            browser.shows(".notice.good", "You have confirmed 29 runs").await;
             cli(&world, "change show latest --follow", 4);
             browser.shows("#tally", "29 Applied").await;
         }
@@ -108,7 +108,7 @@ async fn bulk_confirm_highlights_and_skips_replacement() {
 }
 
 #[tokio::test]
-async fn graph_updates_live_but_selection_is_fixed() {
+async fn plan_that_arrives_later_is_not_selected() {
     let world = Setup::new()
         .workspace("network", terraform::SIMPLE)
         .workspace_with("app", terraform::SIMPLE, |app| app.with(r#"depends_on = ["network"]"#))
@@ -117,14 +117,17 @@ async fn graph_updates_live_but_selection_is_fixed() {
     let browser = Browser::signed_in(&world, "operator", DESKTOP).await;
     browser.goes_to("/app/acme/changes").await;
     browser.clicks("#changes a").await;
-    browser.clicks("input[aria-label='Select app']").await;
+    browser.clicks("h1").await;
     cli(&world, &format!("change confirm {} --yes", newest_change(&world).await), 0);
-    browser.shows("#newer-plans:not([hidden])", "will not confirm").await;
+    let later = async || (browser.count("input[aria-label='Select app']").await == 1).then_some(());
+    crate::support::wait_for("the later plan arrives", later).await;
     assert_eq!([browser.count(".graph .good").await, browser.count(".graph .waits").await], [1, 1]);
     audit(&browser, DESKTOP, "change-graph").await;
+    assert_eq!(browser.count("input[form=selection]:checked, #confirm button:enabled").await, 0);
+    browser.clicks("input[aria-label='Select app']").await;
     browser.clicks("#confirm summary").await;
     browser.clicks("#confirm button").await;
-    browser.shows("main", "app was not confirmed: the run or its commit has changed").await;
+    browser.shows(".notice.good", "1 run: app").await;
 }
 
 const GUARDED: &str = r#"
@@ -191,7 +194,7 @@ async fn database_replacement_waits_for_two_approvers() {
     browser.clicks("#confirm summary").await;
     browser.shows("#confirm", "module.app.terraform_data.database is destroyed and created again").await;
     browser.clicks("#confirm button").await;
-    browser.shows(".notice.good", "You confirmed 1 run").await;
+    browser.shows(".notice.good", "You have confirmed 1 run").await;
     drop(browser);
 
     let browser = Browser::signed_in(&world, "owner", PHONE).await;

@@ -34,11 +34,14 @@ const fill = (form, serial) => {
   for (const field of form.querySelectorAll("input:not([type=hidden]), textarea")) {
     const isBox = ["checkbox", "radio"].includes(field.type);
     if (isBox && !field.checked && (field.required || field.name.startsWith("code."))) field.click();
+    // An enabled notification needs a server that answers.
+    if (field.name === "enabled" && field.checked) field.click();
     if (!isBox && isNew(field)) {
       field.value = values[field.name] ?? "typed";
       field.dispatchEvent(new Event("input", { bubbles: true }));
     }
   }
+  for (const select of form.querySelectorAll("select:invalid")) select.selectedIndex = 1;
   for (const box of form.elements) if ("choice" in box.dataset && !box.checked) box.click();
 };
 

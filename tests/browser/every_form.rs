@@ -200,7 +200,8 @@ async fn every_form_acts_once() {
 
 #[tokio::test]
 async fn approval_that_would_now_apply_is_shown_again() {
-    let rule = "approval \"two\" {\nworkspaces = [\"net\"]\ncount = 2\n}";
+    // The unknown author of a directory makes this two approvals.
+    let rule = "approval \"one\" {\nworkspaces = [\"net\"]\n}";
     let world = Setup::new().workspace("net", terraform::SIMPLE).block(rule).start();
     let run =
         world.reaches(&world.queue_as("operator", "net", auto_apply()).await, "Needs Confirmation").await;

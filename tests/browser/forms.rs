@@ -186,7 +186,7 @@ async fn live_updates_work_with_20_windows() {
     browser.goes_to(&crate::run_path(&run)).await;
     browser.clicks("#retry summary").await;
     browser.clicks("#retry button").await;
-    browser.shows("main", "Retry of").await;
+    browser.shows("#cause", "the earlier run").await;
     browser.shows("#head", "Needs Confirmation").await;
     browser.returns_to_first_window().await;
     browser.shows("#waiting-for-you", "Needs Confirmation").await;

@@ -55,7 +55,7 @@ async fn failed_release_is_retried_stopped_and_undone() {
 
     browser.clicks("#retry summary").await;
     browser.clicks("#retry button").await;
-    browser.shows(".notice.good", "You retried 2 runs").await;
+    browser.shows(".notice.good", "You have retried 2 runs").await;
     cli(&world, "change show latest --follow", 4);
     let change = crate::changes::newest_change(&world).await;
     cli(&world, &format!("change confirm {change} --only dev-eu --yes --follow"), 0);
@@ -64,7 +64,7 @@ async fn failed_release_is_retried_stopped_and_undone() {
     browser.clicks("#cancel summary").await;
     audit(&browser, LAPTOP, "recovery-cancel").await;
     browser.clicks("#cancel button").await;
-    browser.shows(".notice.good", "You stopped 2 runs").await;
+    browser.shows(".notice.good", "You have stopped 2 runs").await;
 
     browser.clicks("#undo").await;
     browser.shows(".next", "plans the earlier code in 1 workspace").await;
