@@ -15,7 +15,7 @@ jobs:
   checks:
     runs-on: ${{ vars.TEST_RUNNER || 'ubuntu-24.04' }}
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The tests create mount and network namespaces.
       options: --privileged --init
     steps:

@@ -35,7 +35,7 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     # The same glibc as the image.
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
@@ -55,7 +55,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
-      - run: rustup default 1.95
+      - run: rustup default 1.100
       - run: .ci/dist-client
       - uses: actions/upload-artifact@v6
         with:

@@ -4,7 +4,7 @@ runs:
   using: composite
   steps:
     - uses: actions/setup-node@v5
-      with: { node-version: 22 }
+      with: { node-version: 26 }
     - uses: mamba-org/setup-micromamba@v2
       with: { init-shell: none }
     - shell: bash

@@ -26,7 +26,7 @@ pub struct TokenRequest {
 }
 
 fn default_expiry(now: Timestamp) -> Timestamp {
-    let end = now.to_zoned(TimeZone::UTC).checked_add(TOKEN_YEARS.years());
+    let end = now.to_zoned_datetime(TimeZone::UTC).checked_add(TOKEN_YEARS.years());
     end.map_or(Timestamp::MAX, |end| end.timestamp())
 }
 

@@ -1,6 +1,5 @@
 //! Uploads the state during an apply, so that losing this machine loses only the last seconds of it.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use lifecycle::Stage;
@@ -20,13 +19,13 @@ const INTERVAL_WHEN_STOPPING: Duration = Duration::from_millis(500);
 const REWRITE_PAUSE: Duration = Duration::from_millis(20);
 
 /// Sends a checkpoint whenever one is due.
-pub(crate) async fn send_periodically(shared: &Shared, ticket: Ticket) -> Infallible {
+pub(crate) async fn send_periodically(shared: &Shared, ticket: Ticket) -> ! {
     let (mut sent, mut stopping) = (None, shared.stopping.subscribe());
     loop {
         let interval = if *stopping.borrow_and_update() { INTERVAL_WHEN_STOPPING } else { INTERVAL };
         let _ = timeout(interval, stopping.changed()).await;
         let outcome = match send(shared, ticket, &mut sent).await {
-            Err(Failure::Withdrawn) => return std::future::pending().await,
+            Err(Failure::Withdrawn) => std::future::pending::<!>().await,
             outcome => outcome.map_err(|error| format!("cannot send a checkpoint of the state: {error}")),
         };
         if let Err(error) = shared.status.track(ticket, Activity::Checkpoint, outcome) {

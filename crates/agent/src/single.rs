@@ -1,6 +1,5 @@
 //! An agent for the one job that its token names, as in a Kubernetes pod. Its disk disappears when it exits.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -46,7 +45,7 @@ pub async fn run_single(
             shared.stopping.send_replace(true);
             raise(&orders, Order::Interrupt);
         }
-        std::future::pending::<Infallible>().await
+        std::future::pending::<!>().await
     };
     let reported = tokio::select! {
         reported = Box::pin(job::run(shared.clone(), ticket, orders.subscribe())) => reported,
@@ -76,12 +75,7 @@ async fn claim(daemon: &dyn Daemon, poll: &Poll) -> Result<Ticket, Error> {
 }
 
 /// Renews the lease, and passes on cancels.
-async fn follow_orders(
-    shared: &Shared,
-    poll: Poll,
-    ticket: Ticket,
-    orders: &watch::Sender<Order>,
-) -> Infallible {
+async fn follow_orders(shared: &Shared, poll: Poll, ticket: Ticket, orders: &watch::Sender<Order>) -> ! {
     loop {
         let poll = Poll { jobs: vec![(ticket, *orders.borrow())], wait: true, ..poll.clone() };
         let poll = shared.status.add_to(poll);

@@ -16,10 +16,7 @@ const KEEP_ALIVE: (Duration, Duration, u32) = (Duration::from_secs(60), Duration
 
 /// Accepts connections until the future is dropped, and passes each to `handle`. Has the same connection limit as
 /// [`serve`](crate::serve).
-pub async fn accept_each<F>(
-    listener: &TcpListener,
-    handle: impl Fn(TcpStream) -> F,
-) -> std::convert::Infallible
+pub async fn accept_each<F>(listener: &TcpListener, handle: impl Fn(TcpStream) -> F) -> !
 where
     F: Future<Output = ()> + Send + 'static,
 {

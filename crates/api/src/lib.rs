@@ -46,7 +46,6 @@ mod jsonapi;
 mod log;
 mod openapi;
 mod operation;
-mod org_queue;
 mod plan_diffs;
 mod range;
 mod rates;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use engine::Refusal;
 use lifecycle::access::Action;
 use lifecycle::id::{ConfigurationVersionId, Id, Kind, OrganizationId, RunId, StateVersionId, WorkspaceId};
+use lifecycle::org_queue::OrgQueue;
 use lifecycle::{Backing, OrganizationPermissionSet};
 use review::Maskable;
 use runner::Mask;
@@ -17,7 +18,6 @@ use store::{
 use crate::ApiState;
 use crate::document::state_version;
 use crate::jsonapi::{ApiError, Result, User};
-use crate::org_queue::OrgQueue;
 use crate::resource_counts::if_valid;
 
 /// One user's view of the store, through which all request lookups go.

@@ -6,7 +6,6 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant, SystemTime};
 
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert};
@@ -43,7 +42,7 @@ impl Tls {
         let current = files.read().map_err(failed)?;
         let state =
             RwLock::new(Current { certified: Arc::new(current), changed_at, checked_at: Instant::now() });
-        let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let config = ServerConfig::builder_with_provider(Arc::new(http_client::crypto_provider()))
             .with_safe_default_protocol_versions()
             .map_err(|error| failed(error.to_string()))?;
         let mut config =
@@ -72,7 +71,7 @@ impl Files {
         let chain: Vec<_> = CertificateDer::pem_slice_iter(&cert).collect::<Result<_, _>>().map_err(words)?;
         let key = PrivateKeyDer::from_pem_slice(&key)
             .map_err(|error| format!("the key file has no usable PEM private key: {error}"))?;
-        let certified = CertifiedKey::from_der(chain, key, &ring::default_provider())
+        let certified = CertifiedKey::from_der(chain, key, &http_client::crypto_provider())
             .map_err(|error| error.to_string())?;
         certified.keys_match().map_err(|_| "they don't belong together".to_owned())?;
         Ok(certified)

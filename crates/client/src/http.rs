@@ -1,6 +1,5 @@
 //! The HTTP transport: authentication, timeouts, retries and error mapping.
 
-use std::convert::Infallible;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -36,7 +35,7 @@ const RECONNECT_TIMEOUT: Duration = Duration::from_secs(300);
 pub(crate) type Query<'a> = [(&'a str, String)];
 
 /// An in-process daemon.
-type Service = BoxCloneSyncService<http::Request<reqwest::Body>, Response, Infallible>;
+type Service = BoxCloneSyncService<http::Request<reqwest::Body>, Response, !>;
 
 /// A client of one daemon, for one user. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -97,7 +96,7 @@ impl Client {
     #[must_use]
     pub fn in_process<S, B>(self, service: S) -> Self
     where
-        S: tower::Service<http::Request<reqwest::Body>, Response = http::Response<B>, Error = Infallible>
+        S: tower::Service<http::Request<reqwest::Body>, Response = http::Response<B>, Error = !>
             + Clone
             + Send
             + Sync

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
-use granit_parser::{Event, Options, Parser, ScalarStyle, StrInput};
+use granit_parser::{Event, Parser, ScalarStyle, StrInput};
 
 const MAX_DEPTH: usize = 64;
 /// The maximum size of the document with its aliases expanded.
@@ -112,9 +112,7 @@ pub(crate) fn parse(text: &str) -> Result<Node> {
 }
 
 fn document(text: &str) -> Result<Node> {
-    let mut options = Options::default();
-    options.emit_comments = false;
-    let parser = Parser::new_from_str_with_options(text, options);
+    let parser = Parser::new_from_str(text);
     let mut reader = Reader { parser, anchors: HashMap::new(), line: 1, size: 0 };
     let root = reader.node(0)?.ok_or_else(|| reader.invalid("the file is empty"))?;
     while let Some(further) = reader.node(0)? {
@@ -151,11 +149,14 @@ impl<'t> Reader<'t> {
             let (event, span) =
                 result.map_err(|error| Invalid { line: error.marker().line(), problem: error.info() })?;
             self.line = span.start.line();
-            if !matches!(event, Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd) {
+            if !matches!(
+                event,
+                Event::StreamStart { .. } | Event::DocumentStart { .. } | Event::DocumentEnd { .. }
+            ) {
                 return Ok(event);
             }
         }
-        Ok(Event::StreamEnd)
+        Ok(Event::stream_end())
     }
 
     /// The next value, or `None` at the end of the enclosing collection.
@@ -169,21 +170,21 @@ impl<'t> Reader<'t> {
             return Err(self.invalid("a string that starts with `!` needs quotes"));
         }
         let value = match &event {
-            Event::Scalar(text, ScalarStyle::Plain, ..)
+            Event::Scalar { value: text, style: ScalarStyle::Plain { .. }, .. }
                 if matches!(&**text, "" | "~" | "null" | "Null" | "NULL") =>
             {
                 Value::Null.into()
             }
-            Event::Scalar(text, ..) => {
+            Event::Scalar { value: text, .. } => {
                 self.size += text.len();
                 Value::Text(text.to_string()).into()
             }
-            Event::SequenceStart(..) => {
+            Event::SequenceStart { .. } => {
                 let items = std::iter::from_fn(|| self.node(depth + 1).transpose());
                 Value::List(items.collect::<Result<_>>()?).into()
             }
-            Event::MappingStart(..) => Value::Map(self.map(depth + 1)?).into(),
-            Event::Alias(anchor) => {
+            Event::MappingStart { .. } => Value::Map(self.map(depth + 1)?).into(),
+            Event::Alias { anchor_id: anchor, .. } => {
                 let (node, size) =
                     self.anchors.get(anchor).ok_or_else(|| self.invalid("an anchor contains itself"))?;
                 self.size += size;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use granit_parser::{ErrorKind, Event, Options, Parser, ScalarStyle, StrInput, Tag};
+use granit_parser::{ErrorKind, Event, Parser, ScalarStyle, StrInput, Tag};
 
 use super::call::{Call, Failure, Outcome, check_depth, invalid, texts};
 use super::yaml_scalar::resolve;
@@ -10,9 +10,7 @@ use crate::node::{Node, Value};
 
 pub(super) fn yamldecode(call: &mut Call, arguments: Vec<Node>) -> Outcome {
     let [text] = texts(arguments)?;
-    let mut options = Options::default();
-    options.emit_comments = false;
-    let parser = Parser::new_from_str_with_options(&text, options);
+    let parser = Parser::new_from_str(&text);
     let mut reader = Reader { call, parser, anchors: HashMap::new(), line: 1 };
     reader.document().map_err(|failure| {
         let hint = hint(&text, reader.line);
@@ -47,7 +45,7 @@ impl<'t> Reader<'_, 't> {
     fn document(&mut self) -> Outcome {
         let node = self.node(0)?.ok_or_else(|| invalid("there is no document"))?;
         match self.event()? {
-            Event::StreamEnd => Ok(node),
+            Event::StreamEnd { .. } => Ok(node),
             _ => Err(invalid("there is more than one document")),
         }
     }
@@ -55,7 +53,10 @@ impl<'t> Reader<'_, 't> {
     fn event(&mut self) -> Outcome<Event<'t>> {
         for result in &mut self.parser {
             match result {
-                Ok((Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd, _)) => {}
+                Ok((
+                    Event::StreamStart { .. } | Event::DocumentStart { .. } | Event::DocumentEnd { .. },
+                    _,
+                )) => {}
                 Ok((event, span)) => {
                     self.line = span.start.line();
                     return Ok(event);
@@ -71,7 +72,7 @@ impl<'t> Reader<'_, 't> {
                 }
             }
         }
-        Ok(Event::StreamEnd)
+        Ok(Event::stream_end())
     }
 
     /// The next value, or `None` at the end of the enclosing collection.
@@ -79,9 +80,9 @@ impl<'t> Reader<'_, 't> {
         let event = self.event()?;
         let tag = event.tag().map(tag_name).transpose()?;
         let node = match &event {
-            Event::Scalar(text, style, ..) => match tag.as_deref() {
+            Event::Scalar { value: text, style, .. } => match tag.as_deref() {
                 Some("str" | "binary") => self.call.string(&**text)?,
-                _ if *style != ScalarStyle::Plain => self.call.string(&**text)?,
+                _ if !matches!(style, ScalarStyle::Plain { .. }) => self.call.string(&**text)?,
                 Some("null") => self.call.scalar(Value::Null)?,
                 tag => match (tag, resolve(text)?) {
                     (Some("bool" | "float" | "int"), Value::String(_)) => {
@@ -90,16 +91,18 @@ impl<'t> Reader<'_, 't> {
                     (_, value) => self.call.scalar(value)?,
                 },
             },
-            Event::SequenceStart(..) => self.sequence(depth + 1)?,
-            Event::MappingStart(..) => self.mapping(depth + 1)?,
-            Event::Alias(anchor) => {
+            Event::SequenceStart { .. } => self.sequence(depth + 1)?,
+            Event::MappingStart { .. } => self.mapping(depth + 1)?,
+            Event::Alias { anchor_id: anchor, .. } => {
                 let node =
                     self.anchors.get(anchor).ok_or_else(|| invalid("an anchor contains its own alias"))?;
                 self.call.spend(node.bytes())?;
                 check_depth(depth + node.depth())?;
                 node.clone()
             }
-            Event::SequenceEnd | Event::MappingEnd | Event::StreamEnd => return Ok(None),
+            Event::SequenceEnd { .. } | Event::MappingEnd { .. } | Event::StreamEnd { .. } => {
+                return Ok(None);
+            }
             _ => return Err(invalid("expected a value")),
         };
         if let Some(anchor) = event.anchor_id() {

@@ -65,8 +65,14 @@ pub async fn send_throttled<F: Future<Output = reqwest::Result<Response>>>(
     send(request).await
 }
 
+/// The cryptography of every TLS connection, as a client or as a server.
+#[expect(deprecated, reason = "the provider with post-quantum algorithms needs a long build of C code")]
+pub fn crypto_provider() -> rustls::crypto::CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
+
 fn builder() -> ClientBuilder {
     // This fails only if a provider is already installed.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = crypto_provider().install_default();
     Client::builder().user_agent(concat!("signalbox/", env!("CARGO_PKG_VERSION")))
 }

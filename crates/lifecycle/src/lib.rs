@@ -60,6 +60,7 @@ pub mod next_step;
 pub mod obstacle;
 pub mod option_kinds;
 mod option_table;
+pub mod org_queue;
 mod plan_options;
 mod progress;
 pub mod queue;

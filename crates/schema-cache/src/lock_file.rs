@@ -60,7 +60,7 @@ pub(crate) fn copy_plan(
     let mut copy = ZipWriter::new(BufWriter::new(to));
     for index in 0..plan.len() {
         let entry = plan.by_index_raw(index)?;
-        if entry.name() == LOCK_FILE {
+        if entry.name()? == LOCK_FILE {
             copy.start_file(LOCK_FILE, SimpleFileOptions::default())?;
             copy.write_all(edited.as_bytes())?;
         } else {

@@ -64,13 +64,14 @@ fn tls() -> Result<(String, TlsAcceptor), Error> {
     let certificate = key.cert.der();
     // The client is not authenticated: schemas are not secret, and ring cannot verify the engine's P-521 key.
     let private_key = PrivatePkcs8KeyDer::from(key.signing_key.serialize_der()).into();
-    let mut config =
-        rustls::ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
-            .with_safe_default_protocol_versions()
-            .and_then(|builder| {
-                builder.with_no_client_auth().with_single_cert(vec![certificate.clone()], private_key)
-            })
-            .map_err(Error::other)?;
+    #[expect(deprecated, reason = "a local socket needs no post-quantum algorithm")]
+    let provider = rustls::crypto::ring::default_provider();
+    let mut config = rustls::ServerConfig::builder_with_provider(provider.into())
+        .with_safe_default_protocol_versions()
+        .and_then(|builder| {
+            builder.with_no_client_auth().with_single_cert(vec![certificate.clone()], private_key)
+        })
+        .map_err(Error::other)?;
     config.alpn_protocols = vec![b"h2".to_vec()];
     Ok((BASE64_STANDARD_NO_PAD.encode(certificate), Arc::new(config).into()))
 }

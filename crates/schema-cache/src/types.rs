@@ -95,7 +95,7 @@ fn in_entries(plan: &Path, is_wanted: fn(&str) -> bool) -> Result<Types, Error> 
     let mut types = Types::new();
     for index in 0..archive.len() {
         let entry = archive.by_index(index)?;
-        if is_wanted(entry.name()) {
+        if is_wanted(&entry.name()?) {
             scan(entry, &mut types)?;
         }
     }

@@ -24,7 +24,7 @@ pub(crate) fn unpack(archive: &Path, program: &str, into: &Path) -> Result<(), E
     let mut found = false;
     for index in 0..zip.len() {
         let entry = zip.by_index(index).map_err(|error| refused(error.to_string()))?;
-        let name = entry.name().to_owned();
+        let name = entry.name().map_err(|error| refused(error.to_string()))?.into_owned();
         if entry.enclosed_name().is_none()
             || name.starts_with('/')
             || name.split('/').any(|part| part == "..")

@@ -65,7 +65,7 @@ impl AuditQuery {
         let bad = |words| Problem::new(StatusCode::BAD_REQUEST, words);
         let start = |text: &str, days_later: i64| {
             let day = text.parse::<Date>()?.checked_add(jiff::Span::new().days(days_later))?;
-            day.to_zoned(TimeZone::UTC).map(|start| start.timestamp())
+            day.to_zoned_datetime(TimeZone::UTC).map(|start| start.timestamp())
         };
         let time = |text: &str, days_later| {
             let time = (!text.is_empty()).then(|| start(text, days_later)).transpose();
@@ -99,7 +99,7 @@ pub(crate) async fn show(
     let users = std::collections::BTreeSet::from_iter(users.into_iter().map(|user| user.name).chain(actors));
     let older =
         found.next.as_deref().map(|next| format!("?{}", query(asked.pairs().chain([("before", next)]))));
-    let day = |one: &AuditSentence| one.line.entry.time.to_zoned(TimeZone::UTC).date();
+    let day = |one: &AuditSentence| one.line.entry.time.to_zoned_datetime(TimeZone::UTC).date();
     let days = found.entries.chunk_by(|one, other| day(one) == day(other));
     let days = days.filter_map(|entries| Some((day(entries.first()?), entries.to_vec()))).collect();
     let frame = Layout::new(&visitor, &organization, "audit");

@@ -1,7 +1,5 @@
 //! Server-sent events for live page updates.
 
-use std::convert::Infallible;
-
 use axum::body::Body;
 use axum::extract::{Path, Query};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
@@ -68,5 +66,5 @@ pub(crate) async fn log(
             }
         }
     });
-    Ok((UNBUFFERED, Sse::new(events.map(Ok::<_, Infallible>)).keep_alive(KeepAlive::default())))
+    Ok((UNBUFFERED, Sse::new(events.map(Ok::<_, !>)).keep_alive(KeepAlive::default())))
 }

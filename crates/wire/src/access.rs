@@ -4,6 +4,8 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
+
 pub use lifecycle::access::SESSION_DESCRIPTION;
 
 /// A user of the daemon.
@@ -21,8 +23,10 @@ pub struct UserStatus {
     /// Who suspended them, while they are suspended.
     pub suspended_by: Option<String>,
     /// When that suspension began.
+    #[schemars(with = "Option<DateTime>")]
     pub suspended_at: Option<Timestamp>,
     /// The last use of one of their present tokens and sessions.
+    #[schemars(with = "Option<DateTime>")]
     pub last_used_at: Option<Timestamp>,
 }
 
@@ -41,10 +45,13 @@ pub struct TokenStatus {
     /// Who created it, unless it is in the config file.
     pub created_by: Option<String>,
     /// When they did.
+    #[schemars(with = "Option<DateTime>")]
     pub created_at: Option<Timestamp>,
     /// When it expires.
+    #[schemars(with = "Option<DateTime>")]
     pub expires_at: Option<Timestamp>,
     /// When it was last used. After a crash of the daemon, this can be up to a minute too early.
+    #[schemars(with = "Option<DateTime>")]
     pub last_used_at: Option<Timestamp>,
     /// `valid`, `expired`, `revoked`, or `suspended` while its user is.
     pub status: String,

@@ -5,6 +5,7 @@ pub use lifecycle::job::AgentStatus;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, NoRelationships, Resource};
 
 /// An agent.
@@ -24,6 +25,7 @@ pub struct AgentAttributes {
     /// The agent's status.
     pub status: AgentStatus,
     /// When the agent last contacted the daemon. May lag by up to a minute.
+    #[schemars(with = "DateTime")]
     pub last_ping_at: Timestamp,
     /// The agent's Signalbox version.
     pub version: String,

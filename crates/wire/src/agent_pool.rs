@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Patch, Relationship, Relationships, Resource};
 
 /// An agent pool.
@@ -25,6 +26,7 @@ pub struct AgentPoolAttributes {
     /// The number of connected agents.
     pub agent_count: usize,
     /// The creation time.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
 }
 

@@ -5,6 +5,7 @@ use review::Findings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Relationship, Relationships, Resource};
 
 /// The result of a drift check.
@@ -32,6 +33,7 @@ pub struct AssessmentAttributes {
     /// The number of failed checks and conditions.
     pub checks_failed: Option<usize>,
     /// When the check ended.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// The affected addresses and their actions. A Signalbox extension.
     pub findings: Option<Findings>,
@@ -56,6 +58,7 @@ pub struct Drift {
     /// The result of the last check.
     pub status: DriftStatus,
     /// When the last check finished.
+    #[schemars(with = "Option<DateTime>")]
     pub checked_at: Option<Timestamp>,
     /// The ID of the check's run.
     pub run: Option<String>,

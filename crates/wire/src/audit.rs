@@ -6,6 +6,8 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
+
 /// One line of the audit log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "AuditEntry")]
@@ -24,6 +26,7 @@ pub struct AuditEntry {
     /// The cursor to pass as `after` to read later entries.
     pub cursor: String,
     /// When the entry was written.
+    #[schemars(with = "DateTime")]
     pub time: Timestamp,
     /// A user's name, or another principal such as `team:ID`.
     pub actor: String,

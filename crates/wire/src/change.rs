@@ -9,6 +9,7 @@ use review::group::{Group, Variant};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 pub use crate::run::PlanCounts;
 use crate::{PullRequest, Remedies, RunOverride, RunStanding, RunState, Tone};
 
@@ -40,6 +41,7 @@ pub struct ChangeSummary {
     /// The user who queued the first run.
     pub created_by: String,
     /// When the first run was queued.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// The commit of a push or a pull request.
     pub commit: Option<String>,
@@ -191,6 +193,7 @@ pub struct ChangeRun {
     #[serde(flatten)]
     pub standing: RunStanding,
     /// When the run entered its current state.
+    #[schemars(with = "DateTime")]
     pub since: Timestamp,
     /// The plan's resource counts.
     pub counts: Option<PlanCounts>,

@@ -6,6 +6,8 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
+
 /// Which config file the daemon uses, and whether its last reload was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -48,6 +50,7 @@ impl DiscoveryStatus {
 #[serde(rename_all = "kebab-case")]
 pub struct RejectedReload {
     /// When the reload was rejected.
+    #[schemars(with = "DateTime")]
     pub at: Timestamp,
     /// The first errors, one line each, without secret values.
     pub errors: Vec<String>,

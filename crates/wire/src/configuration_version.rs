@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, NoRelationships, Relationship, Relationships, Resource, Text, Timestamps};
 
 /// A configuration version.
@@ -39,6 +40,7 @@ pub struct ConfigurationVersionAttributes {
     /// The upload status: `pending`, `uploaded` or `errored`.
     pub status: Text,
     /// When the upload completed or failed.
+    #[schemars(with = "std::collections::BTreeMap<String, DateTime>")]
     pub status_timestamps: Timestamps,
     /// The URL to PUT the archive to, without a token. Returned only on creation, and `null` afterwards.
     pub upload_url: Option<String>,

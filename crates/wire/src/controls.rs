@@ -4,6 +4,8 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
+
 /// The body of a confirmation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case", deny_unknown_fields)]
@@ -105,6 +107,7 @@ pub struct NewFreeze {
     /// Why applies are frozen.
     pub reason: String,
     /// When it ends by itself.
+    #[schemars(with = "Option<DateTime>")]
     pub until: Option<Timestamp>,
 }
 
@@ -130,8 +133,10 @@ pub struct Freeze {
     /// The user who started it, unless the config file defines it.
     pub started_by: Option<String>,
     /// When it begins.
+    #[schemars(with = "Option<DateTime>")]
     pub from: Option<Timestamp>,
     /// When it ends.
+    #[schemars(with = "Option<DateTime>")]
     pub until: Option<Timestamp>,
     /// The frozen minutes, as a cron expression and a time zone.
     pub minutes: Option<String>,

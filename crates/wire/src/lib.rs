@@ -33,6 +33,7 @@ mod change_step;
 mod config;
 mod configuration_version;
 mod controls;
+mod date_time;
 mod discovery;
 mod document;
 mod effective;

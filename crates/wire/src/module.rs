@@ -4,6 +4,8 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
+
 /// A module and its versions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -37,6 +39,7 @@ pub struct ModuleVersion {
     /// The commit that the version was built from.
     pub commit: String,
     /// When the archive was stored.
+    #[schemars(with = "Option<DateTime>")]
     pub published_at: Option<Timestamp>,
     /// The archive's SHA-256 checksum.
     pub sha256: Option<String>,

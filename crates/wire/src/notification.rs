@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Patch, Relationship, Relationships, Resource, Text};
 
 /// A notification configuration.
@@ -37,8 +38,10 @@ pub struct NotificationAttributes {
     /// The most recent delivery results, newest first.
     pub delivery_responses: Vec<DeliveryResponse>,
     /// The creation time.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// The time of the last update.
+    #[schemars(with = "DateTime")]
     pub updated_at: Timestamp,
     /// The location in the config file; absent for API-managed resources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -58,6 +61,7 @@ pub struct DeliveryResponse {
     /// The response headers.
     pub headers: BTreeMap<String, Vec<String>>,
     /// When the notification was sent.
+    #[schemars(with = "DateTime")]
     pub sent_at: Timestamp,
     /// Whether delivery succeeded, as the string `true` or `false`.
     pub successful: String,

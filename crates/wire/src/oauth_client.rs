@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Patch, Relationship, Relationships, Resource};
 
 /// A VCS connection.
@@ -40,6 +41,7 @@ pub struct OAuthClientAttributes {
     /// Always true.
     pub organization_scoped: bool,
     /// The creation time.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
 }
 
@@ -90,6 +92,7 @@ pub struct OAuthTokenAttributes {
     /// Always false: repositories are fetched over HTTP.
     pub has_ssh_key: bool,
     /// When the connection was created.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, NoRelationships, Permissions, Relationship, Relationships, Resource, Text};
 
 /// An organization. Its ID is its name.
@@ -41,6 +42,7 @@ pub struct OrganizationAttributes {
     pub email: Option<String>,
     /// The creation time; `null` for the config file's organization.
     #[serde(default)]
+    #[schemars(with = "Option<DateTime>")]
     pub created_at: Option<jiff::Timestamp>,
     /// Always `null`.
     #[serde(default)]

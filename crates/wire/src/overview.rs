@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{PlanCounts, Turn};
 
 /// The home page's content. It has only the workspaces that the caller may read.
@@ -65,6 +66,7 @@ pub struct OverviewItem {
     /// The sum of the plans' counts.
     pub counts: Option<PlanCounts>,
     /// Since when it has been so.
+    #[schemars(with = "Option<DateTime>")]
     pub since: Option<Timestamp>,
     /// Whether it is the result of drift checks.
     pub is_drift: bool,

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Patch, Relationship, Relationships, Resource, Text};
 
 /// A policy.
@@ -47,6 +48,7 @@ pub struct PolicyAttributes {
     /// The number of policy sets that contain the policy.
     pub policy_set_count: usize,
     /// The time of the last update.
+    #[schemars(with = "DateTime")]
     pub updated_at: Timestamp,
 }
 
@@ -130,8 +132,10 @@ pub struct PolicySetAttributes {
     /// The number of attached projects.
     pub project_count: usize,
     /// The creation time.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// The time of the last update.
+    #[schemars(with = "DateTime")]
     pub updated_at: Timestamp,
 }
 
@@ -215,8 +219,10 @@ pub struct PolicySetVersionAttributes {
     /// Always `null`: errors are reported in the response to the upload.
     pub error: Option<String>,
     /// The creation time.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// The time of the last update.
+    #[schemars(with = "DateTime")]
     pub updated_at: Timestamp,
 }
 

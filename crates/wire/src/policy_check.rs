@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Relationship, Relationships, Resource, Text, Timestamps};
 
 /// The policy check of a run.
@@ -21,6 +22,7 @@ pub struct PolicyCheckAttributes {
     /// `pending`, `passed`, `soft_failed`, `hard_failed`, `overridden`, `errored`, `canceled` or `unreachable`.
     pub status: Text,
     /// The time of each status change, under keys such as `passed-at`.
+    #[schemars(with = "std::collections::BTreeMap<String, DateTime>")]
     pub status_timestamps: Timestamps,
     /// Always `organization`.
     pub scope: Text,

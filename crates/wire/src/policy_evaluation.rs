@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Relationship, Relationships, Resource, Text, Timestamps};
 
 /// The results of one policy engine's sets for a run.
@@ -32,10 +33,13 @@ pub struct PolicyEvaluationAttributes {
     /// The totals across all policy sets; zero until the evaluation has finished.
     pub result_count: ResultCount,
     /// When the evaluation started and finished.
+    #[schemars(with = "std::collections::BTreeMap<String, DateTime>")]
     pub status_timestamps: Timestamps,
     /// When the run was queued.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// When the status last changed.
+    #[schemars(with = "DateTime")]
     pub updated_at: Timestamp,
 }
 

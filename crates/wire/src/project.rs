@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, NoRelationships, Patch, Permissions, Relationship, Relationships, Resource, Text};
 
 /// A project.
@@ -56,6 +57,7 @@ pub struct ProjectAttributes {
     /// The number of teams with access to the project.
     pub team_count: u64,
     /// The creation time.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// The caller's permissions.
     pub permissions: Permissions,

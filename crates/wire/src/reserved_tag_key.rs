@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Patch, Resource};
 
 /// A tag key reserved by an organization.
@@ -23,8 +24,10 @@ pub struct ReservedTagKeyAttributes {
     /// Whether workspaces are prevented from overriding their project's value.
     pub disable_overrides: bool,
     /// When the key was reserved.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// The time of the last update.
+    #[schemars(with = "DateTime")]
     pub updated_at: Timestamp,
 }
 

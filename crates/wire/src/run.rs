@@ -8,6 +8,7 @@ use lifecycle::{PlanOptions, State, wire as status};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, NullIfEmpty, Relationship, Relationships, Resource, RunStanding, Text, Timestamps};
 
 /// A run.
@@ -26,6 +27,7 @@ pub struct RunAttributes {
     #[schemars(schema_with = "run_status")]
     pub status: Text,
     /// The time of each status change, under keys such as `planning-at`.
+    #[schemars(with = "std::collections::BTreeMap<String, DateTime>")]
     pub status_timestamps: Timestamps,
     /// The actions currently available, regardless of the caller's permissions.
     pub actions: RunActions,
@@ -40,14 +42,18 @@ pub struct RunAttributes {
     /// Whether the run is applied without confirmation, if eligible.
     pub auto_apply: bool,
     /// When cancellation was requested. The run may take some time to stop.
+    #[schemars(with = "Option<DateTime>")]
     pub canceled_at: Option<Timestamp>,
     /// When the run was queued.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// The time of the last update.
+    #[schemars(with = "DateTime")]
     pub updated_at: Timestamp,
     /// Always false: debugging mode is not supported.
     pub debugging_mode: bool,
     /// When force-cancel becomes available; `null` until the run is canceled.
+    #[schemars(with = "Option<DateTime>")]
     pub force_cancel_available_at: Option<Timestamp>,
     /// Whether the plan changes anything; false until it has finished.
     pub has_changes: bool,

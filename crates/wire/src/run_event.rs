@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, NoRelationships, Relationship, Relationships, Resource, Text};
 
 /// An event in a run's history.
@@ -30,6 +31,7 @@ pub struct RunEventAttributes {
     /// A human-readable description of the event.
     pub description: String,
     /// When the event occurred.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
 }
 
@@ -69,5 +71,6 @@ pub struct CommentAttributes {
     pub created_by: Option<String>,
     /// The creation time. A Signalbox extension.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<DateTime>")]
     pub created_at: Option<Timestamp>,
 }

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Patch, Relationship, Relationships, Resource, Text};
 
 /// A run task.
@@ -159,10 +160,13 @@ pub struct TaskStageAttributes {
     /// `pending`, `running`, `passed`, `failed`, `awaiting_override`, `errored`, `canceled` or `unreachable`.
     pub status: Text,
     /// When the stage started.
+    #[schemars(with = "BTreeMap<Text, DateTime>")]
     pub status_timestamps: BTreeMap<Text, Timestamp>,
     /// When the run was queued.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// When the stage started, or else when the run was queued.
+    #[schemars(with = "DateTime")]
     pub updated_at: Timestamp,
     /// Whether the caller may override the stage's policies. Run tasks cannot be overridden.
     pub permissions: BTreeMap<Text, bool>,
@@ -193,12 +197,15 @@ pub struct TaskResultAttributes {
     /// The message from the external service.
     pub message: String,
     /// When the task was called.
+    #[schemars(with = "BTreeMap<Text, DateTime>")]
     pub status_timestamps: BTreeMap<Text, Timestamp>,
     /// A link to details at the external service.
     pub url: Option<String>,
     /// When the stage began.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// When the result was last updated.
+    #[schemars(with = "DateTime")]
     pub updated_at: Timestamp,
     /// The ID of the run task.
     pub task_id: String,

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Relationship, Relationships, Resource};
 
 /// A run trigger.
@@ -23,6 +24,7 @@ pub struct RunTriggerAttributes {
     /// The name of the source workspace, whose applies trigger runs.
     pub sourceable_name: String,
     /// The creation time; `null` for a trigger from the config file.
+    #[schemars(with = "Option<DateTime>")]
     pub created_at: Option<Timestamp>,
 }
 

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{
     NextStep, One, PolicyCheck, Remedies, RunApprovals, RunAttributes, RunOrigin, RunOverride, ShownPlan,
     TaskResult, Tone, UnappliedCommits,
@@ -66,6 +67,7 @@ pub struct RunDetails {
     /// The later run that has replaced, retried or undone it.
     pub successor: Option<Successor>,
     /// When a user locked its workspace.
+    #[schemars(with = "Option<DateTime>")]
     pub locked_at: Option<Timestamp>,
 }
 
@@ -73,6 +75,7 @@ pub struct RunDetails {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Moment {
     /// When it happened.
+    #[schemars(with = "DateTime")]
     pub at: Timestamp,
     /// The `action` of the run event.
     pub action: String,

@@ -4,6 +4,7 @@ use lifecycle::wire as status;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::run::state_enum_schema;
 use crate::{Attributes, Relationship, Relationships, Resource, Text, Timestamps};
 
@@ -41,6 +42,7 @@ pub struct PlanExportAttributes {
     /// Always `finished`: exports are generated on download.
     pub status: Text,
     /// When the plan finished.
+    #[schemars(with = "std::collections::BTreeMap<String, DateTime>")]
     pub status_timestamps: Timestamps,
 }
 
@@ -70,6 +72,7 @@ pub struct PlanAttributes {
     #[schemars(schema_with = "plan_status")]
     pub status: Text,
     /// The time of each status change, under keys such as `started-at`.
+    #[schemars(with = "std::collections::BTreeMap<String, DateTime>")]
     pub status_timestamps: Timestamps,
     /// Whether the plan has changes; false until it has finished.
     pub has_changes: bool,
@@ -96,6 +99,7 @@ pub struct ApplyAttributes {
     #[schemars(schema_with = "apply_status")]
     pub status: Text,
     /// The time of each status change, under keys such as `started-at`.
+    #[schemars(with = "std::collections::BTreeMap<String, DateTime>")]
     pub status_timestamps: Timestamps,
     /// The applied resource counts; `null` unless the apply completed.
     #[serde(flatten)]

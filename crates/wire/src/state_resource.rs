@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{RunOrigin, RunState};
 
 /// A resource's current attributes and its history.
@@ -35,6 +36,7 @@ pub struct ResourceDetails {
 #[serde(default, rename_all = "kebab-case")]
 pub struct ResourceEvent {
     /// When the run ended, or the state was stored.
+    #[schemars(with = "DateTime")]
     pub at: Timestamp,
     /// The plan's action. For a state, `added`, `changed`, `removed`, or `first-stored` if there is no earlier one.
     pub action: String,

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+use crate::date_time::DateTime;
 use crate::{Attributes, NoRelationships, Relationship, Relationships, Resource, Text};
 
 /// A state version.
@@ -38,6 +39,7 @@ impl Attributes for StateOutputAttributes {
 #[serde(rename_all = "kebab-case")]
 pub struct StateVersionAttributes {
     /// The creation time.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// The state's serial, which increases with each change.
     pub serial: u64,
@@ -136,8 +138,10 @@ pub struct StateResourceAttributes {
     /// The name in the configuration.
     pub name: String,
     /// When the state version was created.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// Identical to `created-at`.
+    #[schemars(with = "DateTime")]
     pub updated_at: Timestamp,
     /// The module address, or `root`.
     pub module: String,

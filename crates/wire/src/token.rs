@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Relationship, Relationships, Resource};
 
 /// A token.
@@ -19,14 +20,17 @@ impl Attributes for TokenAttributes {
 #[serde(rename_all = "kebab-case")]
 pub struct TokenAttributes {
     /// The creation time.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// Always `null`: token use is not tracked.
+    #[schemars(with = "Option<DateTime>")]
     pub last_used_at: Option<Timestamp>,
     /// A free-form description.
     pub description: Option<String>,
     /// The secret token, returned only on creation.
     pub token: Option<String>,
     /// The expiry time; `null` if the token never expires.
+    #[schemars(with = "Option<DateTime>")]
     pub expired_at: Option<Timestamp>,
 }
 
@@ -52,5 +56,6 @@ pub struct NewToken {
     pub description: Option<String>,
     /// The expiry time.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<DateTime>")]
     pub expired_at: Option<Timestamp>,
 }

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Patch, Relationship, Relationships, Resource, Text};
 
 /// A variable of a workspace or of a variable set.
@@ -38,6 +39,7 @@ pub struct VariableAttributes {
     /// Whether the value is parsed as an HCL literal instead of a string.
     pub hcl: bool,
     /// The time of the last update; `null` for a variable from the config file.
+    #[schemars(with = "Option<DateTime>")]
     pub updated_at: Option<Timestamp>,
     /// An identifier that changes with every update.
     pub version_id: String,
@@ -94,6 +96,7 @@ pub struct VariableSetAttributes {
     /// Whether the set overrides run and workspace variables.
     pub priority: bool,
     /// The time of the last update.
+    #[schemars(with = "DateTime")]
     pub updated_at: Timestamp,
     /// The number of variables in the set.
     pub var_count: usize,

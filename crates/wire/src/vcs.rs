@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::Patch;
+use crate::date_time::DateTime;
 
 /// A workspace's `vcs-repo` settings. An empty object means no repository.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -115,6 +116,7 @@ pub struct VcsExplanation {
     /// The tracked ref or tag patterns.
     pub follows: String,
     /// When the repository was last fetched.
+    #[schemars(with = "Option<DateTime>")]
     pub fetched_at: Option<Timestamp>,
     /// The current errors.
     pub errors: Vec<String>,
@@ -162,6 +164,7 @@ pub struct Interruption {
     /// The repository's `owner/name` or URL.
     pub repository: String,
     /// When the first failed attempt started.
+    #[schemars(with = "DateTime")]
     pub since: Timestamp,
     /// Why the last attempt failed.
     pub reason: String,

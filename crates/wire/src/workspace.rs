@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::date_time::DateTime;
 use crate::{Attributes, Relationship, Relationships, Resource, Text};
 
 /// A workspace.
@@ -41,12 +42,14 @@ pub struct WorkspaceAttributes {
     /// Whether drift detection is enabled.
     pub assessments_enabled: bool,
     /// Always `null`: auto-destroy is not supported.
+    #[schemars(with = "Option<DateTime>")]
     pub auto_destroy_at: Option<Timestamp>,
     /// Always `null`: auto-destroy is not supported.
     pub auto_destroy_activity_duration: Option<String>,
     /// Always false: auto-destroy is not supported.
     pub inherits_project_auto_destroy: bool,
     /// When the last drift check finished.
+    #[schemars(with = "Option<DateTime>")]
     pub last_assessment_result_at: Option<Timestamp>,
     /// Whether only changes to trigger paths start runs. Applies only with a `vcs-repo`.
     pub file_triggers_enabled: bool,
@@ -88,10 +91,13 @@ pub struct WorkspaceAttributes {
     /// The settings that override project or organization defaults.
     pub setting_overwrites: SettingOverwrites,
     /// When the workspace was created or first appeared in the config file.
+    #[schemars(with = "DateTime")]
     pub created_at: Timestamp,
     /// When the workspace record was last updated.
+    #[schemars(with = "DateTime")]
     pub updated_at: Timestamp,
     /// The time of the workspace's latest activity.
+    #[schemars(with = "DateTime")]
     pub latest_change_at: Timestamp,
     /// Run statistics, returned only when fetching a single workspace.
     #[serde(flatten)]
@@ -228,8 +234,10 @@ pub struct WorkspaceExtension {
     /// Why the Terraform version could not be determined.
     pub terraform_version_unknown: Option<String>,
     /// When a user locked the workspace.
+    #[schemars(with = "Option<DateTime>")]
     pub locked_at: Option<Timestamp>,
     /// When the workspace was removed from the config file.
+    #[schemars(with = "Option<DateTime>")]
     pub removed_at: Option<Timestamp>,
     /// The location in the config file, such as `signalbox.hcl:12`; `null` for an API-managed workspace.
     pub defined_at: Option<String>,
@@ -253,6 +261,7 @@ pub struct AutoApplyPause {
     /// The user who raised it.
     pub by: String,
     /// When they did.
+    #[schemars(with = "DateTime")]
     pub at: Timestamp,
     /// The ID of that run, if it is known.
     pub run: Option<String>,

@@ -5,6 +5,7 @@ pub use lifecycle::status::Summary as StatusSummary;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::date_time::DateTime;
 use crate::{AutoApplyPause, BranchStatus, Interruption, Tone, WorkspaceNotice};
 
 /// Whether a workspace is up to date, or why not.
@@ -67,6 +68,7 @@ pub struct WorkspaceFlag {
     /// Who did it.
     pub by: String,
     /// When.
+    #[schemars(with = "DateTime")]
     pub at: Timestamp,
     /// The ID of the run that it concerns.
     pub run: Option<String>,

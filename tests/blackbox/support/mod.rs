@@ -34,7 +34,7 @@ pub use world::{World, auto_apply, token};
 /// certificates, because loading the system's would take longer than their requests.
 pub fn http() -> reqwest::ClientBuilder {
     // This fails harmlessly if another test installed the provider first.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = http_client::crypto_provider().install_default();
     reqwest::Client::builder().tls_certs_only([])
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use lifecycle::id::{ConfigurationVersionId, RunEventId, RunId, StateVersionId, WorkspaceId};
+use lifecycle::org_queue::OrgQueue;
 use lifecycle::readiness::Readiness;
 use lifecycle::{Stage, State, TaskStages, Work};
 use store::{ConfigurationVersion, Extent, ObjectFilter, Origin, Run, Workspace};
@@ -16,7 +17,6 @@ use super::workspace_resource::WorkspaceContext;
 use crate::document::run_event::History;
 use crate::document::{configuration_version, policy_check, run, run_task, stage, user};
 use crate::jsonapi::{Include, Result};
-use crate::org_queue::OrgQueue;
 use crate::reader::Reader;
 use crate::standing::{Detail, Examined};
 

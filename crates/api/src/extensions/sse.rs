@@ -1,6 +1,5 @@
 //! Server-sent event streams. Each is written by a task that ends on client disconnect or daemon shutdown.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
@@ -85,7 +84,7 @@ where
             _ = work => {}
         }
     });
-    let events = ReceiverStream::new(receiver).map(Ok::<_, Infallible>);
+    let events = ReceiverStream::new(receiver).map(Ok::<_, !>);
     let unbuffered = [(HeaderName::from_static("x-accel-buffering"), HeaderValue::from_static("no"))];
     (unbuffered, Sse::new(events).keep_alive(KeepAlive::default())).into_response().into()
 }

@@ -162,7 +162,7 @@ fn period(text: &str, now: Timestamp) -> Result<(Option<Timestamp>, Option<Times
     }
     let start = |year: i16| {
         let date = Date::new(year, 1, 1).ok()?;
-        date.to_zoned(TimeZone::UTC).ok().map(|start| start.timestamp())
+        date.to_zoned_datetime(TimeZone::UTC).ok().map(|start| start.timestamp())
     };
     let year = text.parse::<i16>().ok().and_then(|year| Some((start(year)?, start(year.checked_add(1)?)?)));
     let (from, before) = year.ok_or_else(|| {

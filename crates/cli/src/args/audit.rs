@@ -16,8 +16,8 @@ pub(crate) struct AuditArgs {
 }
 
 fn since(text: &str, now: Timestamp) -> Result<Timestamp, &'static str> {
-    let date = || Date::strptime("%F", text).ok()?.to_zoned(TimeZone::UTC).ok();
-    let age = || now.to_zoned(TimeZone::UTC).checked_sub(text.parse::<Span>().ok()?.abs()).ok();
+    let date = || Date::strptime("%F", text).ok()?.to_zoned_datetime(TimeZone::UTC).ok();
+    let age = || now.to_zoned_datetime(TimeZone::UTC).checked_sub(text.parse::<Span>().ok()?.abs()).ok();
     let time = text.parse().ok().or_else(|| Some(date().or_else(age)?.timestamp()));
     time.ok_or("expected a time such as 2026-03-01T08:00:00Z, a date, or an age such as 7d")
 }

@@ -376,7 +376,7 @@ pub(crate) struct OutputArgs {
 
 #[cfg(test)]
 mod tests {
-    use clap::{FromArgMatches as _, Subcommand as _};
+    use clap::FromArgMatches as _;
 
     use super::*;
 

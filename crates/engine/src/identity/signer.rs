@@ -7,9 +7,8 @@ use ring::rand::SystemRandom;
 use ring::rsa::{KeyPair, PublicKeyComponents};
 use ring::signature::RSA_PKCS1_SHA256;
 use ring::{hkdf, hmac};
-use rsa::RsaPrivateKey;
+use rsa::PrivateKey;
 use rsa::pkcs8::EncodePrivateKey as _;
-use rsa::rand_core::OsRng;
 use serde_json::{Value, json};
 
 /// The RSA key size. RS256 at this size is the only algorithm that every cloud accepts.
@@ -29,7 +28,7 @@ impl Signer {
     /// Generates a key in its stored form, which is slow. `ring` cannot generate RSA keys. The `rsa` crate is used for
     /// nothing else, because its signing is not constant-time (RUSTSEC-2023-0071).
     pub(super) fn generate() -> Result<String, String> {
-        let key = RsaPrivateKey::new(&mut OsRng, BITS)
+        let key = PrivateKey::new(&mut getrandom::SysRng, BITS)
             .map_err(|error| format!("cannot generate a key: {error}"))?;
         let der = key.to_pkcs8_der().map_err(|error| error.to_string())?;
         Ok(BASE64_URL.encode(der.as_bytes()))
@@ -88,9 +87,9 @@ mod tests {
     fn token_verifies_with_independent_implementation() {
         let stored = Signer::generate().unwrap();
         let public =
-            RsaPrivateKey::from_pkcs8_der(&BASE64_URL.decode(&stored).unwrap()).unwrap().to_public_key();
+            PrivateKey::from_pkcs8_der(&BASE64_URL.decode(&stored).unwrap()).unwrap().to_public_key();
         let signer = Signer::read(&stored).unwrap();
-        let modulus = public.n().to_bytes_be();
+        let modulus = public.n().to_be_bytes();
         assert_eq!(signer.public()["kid"], BASE64_URL.encode(&Sha256::digest(&modulus)[..12]));
         assert_eq!(
             (&signer.public()["n"], &signer.public()["e"]),

@@ -6,8 +6,8 @@
 use std::{cmp::Ordering, collections::HashMap, num::NonZeroU64};
 
 use anyhow::{Result, anyhow, bail};
+use bigdecimal::num_bigint::BigInt;
 use bigdecimal::{BigDecimal, RoundingMode};
-use num_bigint::BigInt;
 use num_traits::{One, Signed, Zero};
 use regorus::Value;
 

@@ -42,7 +42,7 @@ impl Manifest {
         let mut remaining = MAX_UNPACKED_BYTES;
         for index in 0..zip.len() {
             let entry = zip.by_index(index)?;
-            let name = entry.name().to_owned();
+            let name = entry.name()?.into_owned();
             if entry.is_symlink() || !is_plain_path(&name) {
                 return Err(io::Error::other(format!("the package has the unsupported entry {name:?}")));
             }

@@ -38,8 +38,9 @@ impl Server {
         let leaf = CertificateParams::new(["127.0.0.1".to_owned(), "registry.test".to_owned()]).unwrap();
         let chain = vec![leaf.signed_by(&key, &ca).unwrap().der().clone()];
         let key = key.serialize_der().try_into().unwrap();
-        let tls =
-            Arc::new(ServerConfig::builder().with_no_client_auth().with_single_cert(chain, key).unwrap());
+        let builder = ServerConfig::builder_with_provider(http_client::crypto_provider().into());
+        let builder = builder.with_safe_default_protocol_versions().unwrap();
+        let tls = Arc::new(builder.with_no_client_auth().with_single_cert(chain, key).unwrap());
 
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let server =

@@ -59,8 +59,11 @@ impl ConfigFiles {
 
     /// Identifies the files as they were last read, wherever they are installed.
     pub(super) fn stamp(&self) -> ConfigStamp {
-        let digests: String =
-            self.files.values().filter_map(|file| file.content).map(|digest| digest.to_string()).collect();
+        let contents = self.files.values().filter_map(|file| file.content);
+        let mut digests = Vec::from_iter(contents.map(|digest| digest.to_string()));
+        // Each node may keep the files at other paths.
+        digests.sort();
+        let digests = digests.concat();
         let times =
             self.files.values().filter_map(|file| file.stamp).filter_map(|(.., seconds, nanoseconds)| {
                 Timestamp::new(seconds, i32::try_from(nanoseconds).ok()?).ok()

@@ -1,6 +1,5 @@
 //! Forwards a follower's connections to the leader, byte for byte. TLS therefore ends at the leader.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use tokio::io::copy_bidirectional;
@@ -30,7 +29,7 @@ impl Forwarder {
     }
 
     /// Accepted connections continue after this future is dropped.
-    pub(super) async fn accept(&self, listener: &TcpListener) -> Infallible {
+    pub(super) async fn accept(&self, listener: &TcpListener) -> ! {
         api::accept_each(listener, |client| forward(client, self.clone())).await
     }
 

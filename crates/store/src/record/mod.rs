@@ -76,7 +76,7 @@ pub use resources::Resources;
 pub(crate) use run::entry;
 pub use run::{
     BY_UPLOAD, Cancel, ChosenPool, DRIFT_CHECK, FAILED_HOOK, Operation, Predecessor, Repeated, Run,
-    RunOptions, SCHEDULE, STATE_REPAIR, TriggeredBy, Waiting,
+    RunOptions, SCHEDULE, STATE_REPAIR, TriggeredBy,
 };
 pub use run_filter::RunFilter;
 pub use run_results::{PlanSummary, PolicyCheckRecord, PolicyCounts};

@@ -494,14 +494,3 @@ pub struct Cancel {
     #[serde(default)]
     pub forced_at: Option<Timestamp>,
 }
-
-/// An unfinished run in the organization's queue.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Waiting {
-    /// See [`Run::seq`].
-    pub seq: i64,
-    /// The run's workspace.
-    pub workspace: WorkspaceId,
-    /// Its entry in the queue of its workspace.
-    pub entry: queue::Entry,
-}

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::org_queue::Waiting;
 use lifecycle::readiness::Stall;
 use lifecycle::turns::Lane;
 use lifecycle::{Facts, PolicyOutcome, State, queue};
@@ -14,7 +15,7 @@ use super::{all, push_in, readable};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};
 use crate::record::{
-    DRIFT_CHECK, Operation, Page, PageRequest, PolicyCheckRecord, Run, RunFilter, Slice, Waiting, entry,
+    DRIFT_CHECK, Operation, Page, PageRequest, PolicyCheckRecord, Run, RunFilter, Slice, entry,
 };
 
 /// Selects the unfinished runs for [`read_entry`].

@@ -189,7 +189,7 @@ impl Ownership {
     }
 
     /// Notices a loss of ownership while nothing is written, and keeps the binding current. Never ends.
-    pub(super) async fn watch(&self) -> std::convert::Infallible {
+    pub(super) async fn watch(&self) -> ! {
         let mut saved = self.commits();
         loop {
             tokio::time::sleep(WATCH_INTERVAL).await;

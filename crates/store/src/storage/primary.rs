@@ -1,6 +1,5 @@
 //! The writer's transactions, on either database.
 
-use std::convert::Infallible;
 use std::future::pending;
 use std::path::PathBuf;
 
@@ -54,7 +53,7 @@ impl Primary {
     }
 
     /// Monitors database ownership while the writer runs.
-    pub(crate) async fn watch(&self) -> Infallible {
+    pub(crate) async fn watch(&self) -> ! {
         match self {
             Self::Sqlite(_) => pending().await,
             Self::Postgres(ownership) => ownership.watch().await,

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use lifecycle::gate::{Approval, Denied, Permit};
 use lifecycle::id::{RunEventId, RunId, WorkspaceId};
 use lifecycle::job::JobState;
+use lifecycle::org_queue::Waiting;
 use lifecycle::readiness::Stall;
 use lifecycle::{Event, Rule, Stage, State, queue};
 
@@ -13,7 +14,7 @@ use super::{Change, Records, Store, controls, flags, gate, rollout};
 use crate::consent_inputs::Lapses;
 use crate::record::{
     Actor, ChosenPool, Comment, JournalEntry, Launch, NewRun, Object, ObjectFilter, Page, PageRequest, Run,
-    RunEvent, RunFilter, RunUpdate, RunWrite, Slice, TrackedWrite, Waiting,
+    RunEvent, RunFilter, RunUpdate, RunWrite, Slice, TrackedWrite,
 };
 use crate::writer::{Job, Tx};
 use crate::{Error, RecordError, audit_scope, sql, transition};

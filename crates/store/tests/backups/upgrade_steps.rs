@@ -48,3 +48,27 @@ async fn rows_are_converted_once_and_past_a_damaged_one() {
     Store::open(dir.path()).await.unwrap().close().await;
     assert!(without_cause(&mut db).await.len() > 1100, "the step has run again");
 }
+
+#[tokio::test]
+async fn message_of_a_triggered_run_loses_the_upstream_name() {
+    let dir = tempfile::tempdir().unwrap();
+    populated(dir.path(), &Keyring::default()).await.close().await;
+    let mut db = SqliteConnectOptions::new().filename(dir.path().join(DATABASE)).connect().await.unwrap();
+    let as_in_format_7 =
+        "UPDATE copies SET message = iif(rowid = 2, 'Triggered by the apply of a colleague in dev',
+            'Triggered by the apply of run-0123456789abcdef in hidden');
+        INSERT INTO runs SELECT * FROM copies WHERE rowid > 1;
+        INSERT INTO upgrades_due VALUES (6)";
+    let (copy, _) = COPY_FINAL_RUN.rsplit_once(';').unwrap();
+    db.execute(copy).await.unwrap();
+    db.execute(as_in_format_7).await.unwrap();
+
+    Store::open(dir.path()).await.unwrap().close().await;
+
+    let select = "SELECT DISTINCT message FROM runs WHERE id LIKE 'copy-%' ORDER BY message";
+    let messages: Vec<String> = sqlx::query_scalar(select).fetch_all(&mut db).await.unwrap();
+    assert_eq!(
+        messages,
+        ["Triggered by the apply of a colleague in dev", "Triggered by the apply of run-0123456789abcdef"]
+    );
+}

@@ -1,7 +1,7 @@
 //! Arithmetic on decimals.
 
+use bigdecimal::num_bigint::BigInt;
 use bigdecimal::{BigDecimal, RoundingMode};
-use num_bigint::BigInt;
 use num_traits::{One, Signed, ToPrimitive, Zero};
 
 use super::number::{Number, PRECISION, adjusted, finite, is_integer, is_odd, round};

@@ -2,8 +2,8 @@
 
 use std::cmp::Ordering;
 
+use bigdecimal::num_bigint::{BigInt, Sign};
 use bigdecimal::{BigDecimal, RoundingMode};
-use num_bigint::{BigInt, Sign};
 use num_traits::{Signed, ToPrimitive, Zero};
 
 use crate::data::{Data, DataMap, Key};

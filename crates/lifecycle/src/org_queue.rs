@@ -2,16 +2,26 @@
 
 use std::collections::{HashMap, HashSet};
 
-use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::queue::{Entry, startable};
-use lifecycle::turns::Urgency;
-use lifecycle::{Stage, State, Work};
-use store::Waiting;
+use crate::id::{RunId, WorkspaceId};
+use crate::queue::{Entry, startable};
+use crate::turns::Urgency;
+use crate::{Stage, State, Work};
+
+/// An unfinished run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Waiting {
+    /// Its place in the order in which all runs were created.
+    pub seq: i64,
+    /// The run's workspace.
+    pub workspace: WorkspaceId,
+    /// Its entry in the queue of its workspace.
+    pub entry: Entry,
+}
 
 /// Running runs, followed by waiting runs in scheduling order. A position counts all runs ahead, including running
 /// ones, which clients subtract.
 #[derive(Debug, Default)]
-pub(crate) struct OrgQueue {
+pub struct OrgQueue {
     by_workspace: HashMap<WorkspaceId, Vec<Entry>>,
     order: Vec<(RunId, WorkspaceId)>,
     positions: HashMap<RunId, usize>,
@@ -31,7 +41,7 @@ enum Rank {
 
 impl OrgQueue {
     /// Builds the queue from all unfinished `runs`, oldest first, and the `locked` workspaces.
-    pub(crate) fn of(runs: &[Waiting], locked: &HashSet<WorkspaceId>) -> Self {
+    pub fn of(runs: &[Waiting], locked: &HashSet<WorkspaceId>) -> Self {
         let mut by_workspace: HashMap<WorkspaceId, Vec<Entry>> = HashMap::new();
         for run in runs {
             by_workspace.entry(run.workspace).or_default().push(run.entry);
@@ -60,29 +70,29 @@ impl OrgQueue {
     }
 
     /// Returns each run and its workspace, running runs first.
-    pub(crate) fn order(&self) -> &[(RunId, WorkspaceId)] {
+    pub fn order(&self) -> &[(RunId, WorkspaceId)] {
         &self.order
     }
 
     /// Returns the workspaces that have unfinished runs.
-    pub(crate) fn workspaces(&self) -> impl Iterator<Item = WorkspaceId> {
+    pub fn workspaces(&self) -> impl Iterator<Item = WorkspaceId> {
         self.by_workspace.keys().copied()
     }
 
     /// Returns the run's position, or 0 if it is not queued.
-    pub(crate) fn position(&self, run: RunId) -> usize {
+    pub fn position(&self, run: RunId) -> usize {
         let ahead = self.positions.get(&run).copied().unwrap_or_default();
         // Terraform subtracts the running runs, and prints how many runs must finish. One of the running ones must, too.
         ahead + usize::from(self.working > 0 && ahead >= self.working)
     }
 
     /// Returns the number of running runs.
-    pub(crate) fn working(&self) -> usize {
+    pub fn working(&self) -> usize {
         self.working
     }
 
     /// Returns the number of waiting runs.
-    pub(crate) fn waiting(&self) -> usize {
+    pub fn waiting(&self) -> usize {
         self.order.len() - self.working
     }
 }
@@ -101,11 +111,9 @@ fn rank(run: Entry, next: &HashSet<RunId>) -> Rank {
 
 #[cfg(test)]
 mod tests {
-    use lifecycle::Execution;
-
-    use lifecycle::queue::Fetch;
-
     use super::*;
+    use crate::Execution;
+    use crate::queue::Fetch;
 
     fn run(n: u8, workspace: u8, state: State) -> Waiting {
         Waiting {

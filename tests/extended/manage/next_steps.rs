@@ -1,0 +1,101 @@
+//! Jobs that must not end nowhere.
+
+use serde_json::json;
+
+use super::{each, fails, json_of, ok, piped};
+use crate::page::Visitor;
+use crate::support::{Forge, Setup, auto_apply, terraform, wait_for};
+
+#[tokio::test]
+async fn new_workspace_takes_a_git_url_and_follows_pushes() {
+    let setup = Setup::new().server("vcs_poll_interval = \"1s\"");
+    let forge = Forge::start(setup.path(), &[("main.tf", terraform::SIMPLE)]);
+    let world = setup.block(&forge.connection()).start();
+    let url = format!("{}/acme/infra.git", forge.address());
+    let owner = Visitor::sign_in(&world, "owner").await;
+    let project = json_of(&world, "project list")["projects"][0]["id"].as_str().unwrap().to_owned();
+
+    let form = format!("name=by-page&project={project}&identifier={url}&connection=");
+    owner.post("/app/acme/new-workspace", &form).await.unwrap();
+    ok(&world, "workspace create by-name --repository acme/infra --connection gitea");
+    fails(
+        &world,
+        "owner",
+        "workspace create lost --repository acme/infra --connection other",
+        1,
+        "choose gitea",
+    );
+
+    for name in ["by-page", "by-name"] {
+        world.auto_applies(name, "Applied").await;
+    }
+    forge.push(&[("more.tf", "resource \"terraform_data\" \"more\" {}")]);
+    for name in ["by-page", "by-name"] {
+        let waits =
+            async || ok(&world, &format!("run list {name}")).contains("Needs Confirmation").then_some(());
+        wait_for("the push is planned", waits).await;
+    }
+}
+
+#[tokio::test]
+async fn change_names_its_failed_policy_and_overrides_it_for_all() {
+    let soft = "policy \"cheap\" {\n  query = \"data.p.deny\"\n  enforcement_level = \"soft-mandatory\"\n}\n";
+    let deny = "package p\nimport rego.v1\ndeny contains \"too dear\"\n";
+    let world = Setup::new()
+        .workspace("asks", terraform::SIMPLE)
+        .workspace_with("applies", terraform::SIMPLE, |workspace| workspace.with("auto_apply = true"))
+        .policy_set("rules", "*", soft, deny)
+        .start();
+    let asks = world.reaches(&world.queue("asks").await, "Policy Override").await;
+    let applies = world.auto_applies("applies", "Policy Override").await;
+    let owner = Visitor::sign_in(&world, "owner").await;
+    let change = "/app/acme/changes/waiting";
+    let page = owner.get(change).await.1;
+    assert!(page.contains("cheap") && page.contains("Override and apply"), "{page}");
+    assert!(!Visitor::sign_in(&world, "reader").await.get(change).await.1.contains("/override"));
+
+    let shown = owner.shown(change, "/override").await;
+    owner.post(&format!("{change}/override"), &format!("{shown}&comment=agreed")).await.unwrap();
+
+    world.reaches(&asks, "Needs Confirmation").await;
+    world.reaches(&applies, "Applied").await;
+}
+
+#[tokio::test]
+async fn own_backend_lists_what_exists_with_addresses_that_commands_accept() {
+    let keys = r#"["plain", "a \"b\"", "$${c}", "d\\e", "ü"]"#;
+    let code = format!(
+        "terraform {{\n  backend \"local\" {{}}\n}}\nresource \"terraform_data\" \"keyed\" {{\n  for_each = toset({keys})\n}}\n{}",
+        terraform::BROKEN_APPLY
+    ) + "resource \"terraform_data\" \"never\" {\n  depends_on = [terraform_data.second]\n}\n";
+    let setup = Setup::new();
+    let state = setup.shared("own.tfstate");
+    let backend = format!("backend_config = {{ path = {state:?} }}");
+    let world = setup.workspace_with("own", &code, |own| own.with(&backend)).start();
+    world.reaches(&world.queue_as("operator", "own", auto_apply()).await, "Apply Errored").await;
+
+    let lists = async || Some(ok(&world, "state list own")).filter(|listed| listed.contains("first"));
+    let listed = wait_for("the resources are listed", lists).await;
+    assert!(!listed.contains("never"), "{listed}");
+    let keyed = Vec::from_iter(listed.lines().filter(|line| line.contains("keyed")));
+    assert_eq!(keyed.len(), 5, "{listed}");
+
+    let output = world.cli("owner").args(["state", "rm", "own", "--yes"]).args(keyed).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let left: serde_json::Value = serde_json::from_slice(&std::fs::read(state).unwrap()).unwrap();
+    assert_eq!(each(&left["resources"], "name"), json!(["first", "second"]));
+}
+
+#[tokio::test]
+async fn reading_pages_adds_nothing_to_the_audit_log() {
+    let world = Setup::new().workspace("net", terraform::SIMPLE).start();
+    let run = world.reaches(&world.queue("net").await, "Needs Confirmation").await;
+    let owner = Visitor::sign_in(&world, "owner").await;
+    let before = piped(&world, "owner", "audit list --json", "").1;
+
+    for path in ["", "/drift", "/changes/waiting", "/workspaces/net", &format!("/runs/{}", run.id)] {
+        assert_eq!(owner.get(&format!("/app/acme{path}")).await.0, 200, "{path}");
+    }
+
+    assert_eq!(ok(&world, "audit list --json"), before);
+}
