@@ -24,10 +24,9 @@ async fn trigger(world: &World) -> Run {
     let size = RunVariable { key: "size".into(), value: format!("\"{}\"", fastrand::u64(..)) };
     let cause = world.queue_as("operator", "base", NewRun { variables: vec![size], ..auto_apply() }).await;
     world.reaches(&cause, "Applied").await;
-    wait_for("a triggered run", async || {
-        Some(newest(world).await).filter(|run| run.message.contains(&cause.id))
-    })
-    .await
+    let is_triggered =
+        |run: &Run| run.message.starts_with("Triggered by") && run.created_at > cause.created_at;
+    wait_for("a triggered run", async || Some(newest(world).await).filter(is_triggered)).await
 }
 
 /// Uploads a configuration to `net`, without queueing a run.

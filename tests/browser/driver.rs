@@ -182,7 +182,7 @@ impl Browser {
             if read.contains(text) {
                 return;
             }
-            assert!(started.elapsed() < WAIT_TIMEOUT, "{css} does not show {text:?}, but:\n{read}");
+            assert!(started.elapsed() < *WAIT_TIMEOUT, "{css} does not show {text:?}, but:\n{read}");
             tokio::time::sleep(std::time::Duration::from_millis(20)).await;
         }
     }

@@ -96,7 +96,7 @@ async fn notification_is_verified_signed_and_retried() {
     // Accept the verification request, fail once, then accept the rest.
     let (address, received) = receiver(&[200, 503, 200]);
     let notification = world.create(&path, settings(&address)).await;
-    let next = || received.recv_timeout(WAIT_TIMEOUT).unwrap();
+    let next = || received.recv_timeout(*WAIT_TIMEOUT).unwrap();
     assert_eq!(next().0["notifications"][0]["trigger"], "verification");
     let run = queue_in_change(&world).await;
     let (first, signature) = next();
@@ -139,7 +139,7 @@ async fn slack_includes_summary_and_honours_retry_after() {
     let notification = world.create(&path, settings("limited", &limited_url)).await;
     world.create(&path, settings("other", &other_url)).await;
     let next = |from: &mpsc::Receiver<(Value, String)>| {
-        from.recv_timeout(WAIT_TIMEOUT).unwrap().0["text"].to_string()
+        from.recv_timeout(*WAIT_TIMEOUT).unwrap().0["text"].to_string()
     };
     assert!(next(&limited).contains("Verification") && next(&other).contains("Verification"));
 

@@ -200,7 +200,7 @@ resource "terraform_data" "chatty" {
     crate::support::wait_for("the provisioner prints", async || {
         let mut logs = tokio::process::Command::from(world.cli("reader"));
         let output =
-            tokio::time::timeout(crate::support::WAIT_TIMEOUT, logs.args(["logs", &run.id]).output());
+            tokio::time::timeout(*crate::support::WAIT_TIMEOUT, logs.args(["logs", &run.id]).output());
         let output = output.await.expect("the command returns").unwrap();
         String::from_utf8_lossy(&output.stdout).contains("(local-exec):").then_some(())
     })

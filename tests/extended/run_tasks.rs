@@ -15,7 +15,7 @@ async fn task(world: &World, name: &str, stages: &[&str]) -> mpsc::Receiver<(Val
     let (url, received) = receiver(&[200]);
     let task = json!({ "name": name, "url": url, "category": "task", "hmac-key": KEY });
     let task = world.create("organizations/acme/tasks", task).await;
-    assert_eq!(received.recv_timeout(WAIT_TIMEOUT).unwrap().0["stage"], "test");
+    assert_eq!(received.recv_timeout(*WAIT_TIMEOUT).unwrap().0["stage"], "test");
     let workspace = world.workspace("net").await.resource.id;
     let attached = json!({ "data": {
         "attributes": { "enforcement-level": "mandatory", "stages": stages },
@@ -52,7 +52,7 @@ async fn terraform_cli_shows_post_plan_task_result() {
 
     let asked = async {
         let (question, signature, received) = tokio::task::spawn_blocking(move || {
-            let (question, signature) = received.recv_timeout(WAIT_TIMEOUT).unwrap();
+            let (question, signature) = received.recv_timeout(*WAIT_TIMEOUT).unwrap();
             (question, signature, received)
         })
         .await

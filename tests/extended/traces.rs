@@ -48,7 +48,7 @@ async fn finished_run_exports_span_per_state() {
         .start_with_env(&[("OTEL_EXPORTER_OTLP_ENDPOINT", &address)]);
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
-    let (request, body) = received.recv_timeout(crate::support::WAIT_TIMEOUT).unwrap();
+    let (request, body) = received.recv_timeout(*crate::support::WAIT_TIMEOUT).unwrap();
     assert!(request.starts_with("POST /v1/traces "), "{request}");
     let has = |text: &str| body.windows(text.len()).any(|window| window == text.as_bytes());
     for text in ["signalbox", &run.id, "net", "operator", "Pending", "Planning", "Applying"] {
@@ -65,6 +65,6 @@ async fn resource_attributes_set_service_name() {
         ("OTEL_RESOURCE_ATTRIBUTES", "service.name=staging-runs"),
     ]);
     world.queue_as("operator", "net", auto_apply()).await;
-    let (_, body) = received.recv_timeout(crate::support::WAIT_TIMEOUT).unwrap();
+    let (_, body) = received.recv_timeout(*crate::support::WAIT_TIMEOUT).unwrap();
     assert!(String::from_utf8_lossy(&body).contains("staging-runs"));
 }

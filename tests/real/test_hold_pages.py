@@ -4,6 +4,7 @@ import re
 import urllib.request
 
 from harness.git import Clone
+from harness.pages import hidden_fields
 from harness.util import execute, wait_for
 from harness.workflow import run_of, watch
 
@@ -40,8 +41,9 @@ def test_pages_show_a_hold_and_the_ways_out(daemon, tmp_path):
     shipped = re.search('<ul[^>]* id="shipped">(.*?)</ul>', page(f"workspaces/prod/runs/{held.id}"))[1]
     assert (shipped.count("<li>"), commit[:7] in shipped, "<b>" in shipped) == (1, True, False), shipped
 
-    assert "earlier-run-held" in page(f"workspaces/prod/runs/{hotfix}")
-    page(f"workspaces/prod/runs/{hotfix}/override", b"code=earlier-run-held&reason=hotfix")
+    shown = hidden_fields(page(f"workspaces/prod/runs/{hotfix}"), "/override")
+    chosen = f"{shown}&code.earlier-run-held=earlier-run-held&reason=hotfix"
+    page(f"workspaces/prod/runs/{hotfix}/override", chosen.encode())
     held.expect("Discarded")
     assert daemon.json("run", "show", hotfix)["state"] != "Pending"
     wait_for("the hotfix", lambda: daemon.json("run", "show", hotfix)["state"] == "No Changes")

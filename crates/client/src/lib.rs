@@ -71,9 +71,9 @@ pub use state_history::{StateDiff, StateHistoryEntry};
 pub use stream::{LogChunk, Update};
 pub use variables::{AttachedSet, Scope, VariableOwner};
 pub use wire::{
-    Account, Apply, Assessment, AuditEntry, AuditResource, CheckedPolicy, CheckedSet, DriftStatus,
-    ModuleVersion, NewRun, Plan, PolicyCheck, RegistryModule, ResourceCounts, RunState, StateOutput,
-    StateVersion, SyncedRepository, Tone, VcsExplanation, WorkspaceSource,
+    Account, Apply, AuditEntry, AuditResource, CheckedPolicy, CheckedSet, DriftStatus, ModuleVersion, NewRun,
+    Plan, PolicyCheck, RegistryModule, ResourceCounts, RunState, StateOutput, StateVersion, SyncedRepository,
+    Tone, VcsExplanation, WorkspaceSource,
 };
 pub use workspace::{LockedBy, Workspace};
 pub use workspace_settings::{ACCESS_LEVELS, Grant};

@@ -60,6 +60,7 @@ mod reserved_tag_key;
 mod resource;
 mod run;
 mod run_event;
+mod run_standing;
 mod run_task;
 mod run_trigger;
 mod run_view;
@@ -79,6 +80,7 @@ mod user;
 mod variable;
 mod vcs;
 mod workspace;
+mod workspace_drift;
 mod workspace_status;
 
 /// The response header with the daemon's version.
@@ -102,9 +104,7 @@ pub use access::{
 };
 pub use agent::{Agent, AgentAttributes, AgentPoolStatus, AgentStatus};
 pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings};
-pub use assessment::{
-    Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus, WorkspaceDrift,
-};
+pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus};
 pub use audit::{
     AuditEntry, AuditLine, AuditPhrase, AuditPhraseKind, AuditResource, AuditSentence, AuditSentences,
     AuditTopic,
@@ -179,13 +179,14 @@ pub use run::{
 pub use run_event::{
     CommentAttributes, CommentResource, RunEvent, RunEventAttributes, RunEventRelationships,
 };
+pub use run_standing::RunStanding;
 pub use run_task::{
     GlobalTask, RunTask, RunTaskAttributes, RunTaskRelationships, RunTaskSettings, TaskCallback, TaskResult,
     TaskResultAttributes, TaskResultRelationships, TaskStage, TaskStageAttributes, TaskStageRelationships,
     WorkspaceTask, WorkspaceTaskAttributes, WorkspaceTaskRelationships, WorkspaceTaskSettings,
 };
 pub use run_trigger::{RunTrigger, RunTriggerAttributes, RunTriggerRelationships};
-pub use run_view::{Moment, RunDetails, RunStanding, RunView, Succession, Successor};
+pub use run_view::{Moment, RunDetails, RunView, Succession, Successor};
 pub use search::{SearchMatch, SearchResult};
 pub use settings::{OrganizationSettings, OverwritePatch, WorkspaceSettings};
 pub use ssh_key::{SshKey, SshKeyAttributes, SshKeyChoice, SshKeySettings};
@@ -224,4 +225,5 @@ pub use workspace::{
     WorkspaceAttributes, WorkspaceCounts, WorkspaceExtension, WorkspaceMeasures, WorkspacePermissions,
     WorkspaceRelationships, WorkspaceSource,
 };
+pub use workspace_drift::WorkspaceDrift;
 pub use workspace_status::{StatusSummary, WorkspaceConditions, WorkspaceFlag, WorkspaceStatus};

@@ -40,7 +40,11 @@ pub fn http() -> reqwest::ClientBuilder {
 
 /// The timeout for waits, which only a failing test reaches. The largest plan takes 10 s on an idle machine, and
 /// several times that under load.
-pub const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
+pub static WAIT_TIMEOUT: std::sync::LazyLock<Duration> = std::sync::LazyLock::new(|| {
+    Duration::from_secs(
+        std::env::var("SIGNALBOX_TEST_TIMEOUT").ok().and_then(|seconds| seconds.parse().ok()).unwrap_or(180),
+    )
+});
 
 /// Polls `condition` until it returns `Some`.
 pub async fn wait_for<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
@@ -49,7 +53,7 @@ pub async fn wait_for<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<
         if let Some(value) = condition().await {
             return value;
         }
-        assert!(started.elapsed() < WAIT_TIMEOUT, "waited {WAIT_TIMEOUT:?} in vain until {what}");
+        assert!(started.elapsed() < *WAIT_TIMEOUT, "waited {:?} in vain until {what}", *WAIT_TIMEOUT);
         // A poll costs the debug daemon milliseconds, so frequent polls would slow the work that they wait for.
         let pause = (started.elapsed() / 4).clamp(Duration::from_millis(10), Duration::from_millis(100));
         tokio::time::sleep(pause).await;

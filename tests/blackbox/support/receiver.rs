@@ -57,5 +57,5 @@ pub fn receiver_with(
 
 /// Waits for the next request that a [`receiver`] gets, without blocking the test's other futures.
 pub async fn next_request(received: mpsc::Receiver<(Value, String)>) -> (Value, String) {
-    tokio::task::spawn_blocking(move || received.recv_timeout(WAIT_TIMEOUT).unwrap()).await.unwrap()
+    tokio::task::spawn_blocking(move || received.recv_timeout(*WAIT_TIMEOUT).unwrap()).await.unwrap()
 }

@@ -72,7 +72,7 @@ impl Terminal {
         let what = format!("{text:?} is shown");
         tokio::select! {
             () = wait_for(&what, shown) => {}
-            () = tokio::time::sleep(super::WAIT_TIMEOUT / 2) => panic!("{text:?} is not shown:\n{}", self.screen()),
+            () = tokio::time::sleep(*super::WAIT_TIMEOUT / 2) => panic!("{text:?} is not shown:\n{}", self.screen()),
         }
     }
 

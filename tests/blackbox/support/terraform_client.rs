@@ -100,7 +100,7 @@ impl TerraformClient {
     pub async fn terraform(&self, arguments: &[&str]) -> CommandOutput {
         let mut command = tokio::process::Command::from(self.command(arguments));
         command.stdin(Stdio::null());
-        let output = tokio::time::timeout(WAIT_TIMEOUT, command.output()).await;
+        let output = tokio::time::timeout(*WAIT_TIMEOUT, command.output()).await;
         let output =
             output.unwrap_or_else(|_| panic!("terraform {arguments:?} does not end")).expect("terraform");
         let words = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();

@@ -53,7 +53,7 @@ async fn wide_change_is_one_message_and_survives_a_rate_limit_and_a_crash() {
     let link = format!("/app/acme/changes/{}|View the change>", runs[0].signalbox.change.as_deref().unwrap());
     let heading = "Run Needs Attention in 12 workspaces of acme: 12 Needs Confirmation";
     assert!(card.starts_with(&format!("{heading}\n{MESSAGE}\nQueued by operator\n")), "{card}");
-    let told = names.iter().map(|_| requests.recv_timeout(WAIT_TIMEOUT).unwrap().0["run_id"].clone());
+    let told = names.iter().map(|_| requests.recv_timeout(*WAIT_TIMEOUT).unwrap().0["run_id"].clone());
     assert_eq!(HashSet::<_>::from_iter(told), runs.iter().map(|run| json!(run.id)).collect());
 
     counts(&world, "SELECT count(*) FROM deliveries WHERE answer LIKE '%\"code\":429%'", 12).await;

@@ -104,12 +104,12 @@ fn notification_commands_verify_and_hide_urls() {
     let (status, _, stderr) =
         piped(&world, "admin", "notification create ci -w net --type generic --url -", &format!("{url}\n"));
     assert_eq!(status, 0, "{stderr}");
-    assert_eq!(received.recv_timeout(WAIT_TIMEOUT).unwrap().1, "");
+    assert_eq!(received.recv_timeout(*WAIT_TIMEOUT).unwrap().1, "");
     assert_eq!(
         piped(&world, "admin", "notification edit ci -w net --signing-key - --trigger run:created", "key").0,
         0
     );
-    assert_ne!(received.recv_timeout(WAIT_TIMEOUT).unwrap().1, "");
+    assert_ne!(received.recv_timeout(*WAIT_TIMEOUT).unwrap().1, "");
     let listed = json_of(&world, "notification list -w net");
     assert_eq!(listed["notifications"][0]["triggers"], json!(["run:created"]));
     assert!(!listed.to_string().contains("/hook"), "{listed}");

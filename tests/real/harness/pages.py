@@ -1,8 +1,9 @@
 """Reads pages of the web UI without a browser."""
 
 import html
+import re
 import urllib.request
-from urllib.parse import urljoin
+from urllib.parse import urlencode, urljoin
 
 from .daemon import Daemon
 
@@ -24,3 +25,9 @@ def page(daemon: Daemon, path: str, user: str | None = None, form: str | None = 
     ) as response:
         text: str = response.read().decode()
     return html.unescape(text)
+
+
+def hidden_fields(text: str, action: str) -> str:
+    """The encoded hidden fields of the form whose address ends in `action`. They say what the page showed."""
+    form = text.split(f'{action}">', 1)[1].split("</form>")[0]
+    return urlencode(re.findall(r'<input type="hidden" name="([^"]*)" value="([^"]*)"', form))

@@ -16,6 +16,8 @@ mod standin;
 
 use measure::{confirm_latency, overhead, resident_memory, throughput};
 use policies::{corpus, large_plan};
+#[cfg(test)]
+use workspace_hack as _;
 
 /// The selectable benchmarks, in output order.
 const PARTS: [&str; 10] = [

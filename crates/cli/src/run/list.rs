@@ -110,7 +110,7 @@ mod tests {
     fn wait_reasons_follow_table() {
         let run = sample::run(State::Pending, |run| run.signalbox.waits_for = Some("run-2 to end".into()));
         let listed = text(&[run], "2026-01-01T00:03:00Z".parse().unwrap(), None, Paint::new(false));
-        assert!(listed.ends_with("why\n\nrun-1: Waiting for run-2 to end.\n"), "{listed}");
+        assert!(listed.ends_with("why\n\nrun-1: The plan is about to start.\n"), "{listed}");
     }
 
     #[test]
@@ -118,10 +118,8 @@ mod tests {
         let run = sample::run(State::Pending, |run| run.message = format!("{}\nmore", "x".repeat(75)));
         let now = "2026-01-01T00:03:00Z".parse().unwrap();
         let shown = |width| text(std::slice::from_ref(&run), now, width, Paint::new(false));
-        // The message is truncated only on a terminal.
-        for (width, message) in
-            [(None, format!("{} more", "x".repeat(75))), (Some(66), format!("{}…", "x".repeat(11)))]
-        {
+        // The title is truncated only on a terminal.
+        for (width, message) in [(None, "x".repeat(75)), (Some(66), format!("{}…", "x".repeat(11)))] {
             let expected = format!(
                 "RUN    WORKSPACE     STATE    PLAN  QUEUED  BY        MESSAGE\n\
                  run-1  network-prod  Pending        3m ago  operator  {message}\n"

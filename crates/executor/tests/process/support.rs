@@ -123,7 +123,11 @@ impl Fixture {
 /// The example of this crate, which cargo builds together with its tests.
 pub(crate) fn example() -> PathBuf {
     let tests = std::env::current_exe().unwrap();
-    let path = tests.parent().and_then(Path::parent).unwrap().join("examples/executor");
+    let path = tests
+        .ancestors()
+        .find(|directory| directory.join(".cargo-lock").exists())
+        .unwrap()
+        .join("examples/executor");
     assert!(
         path.exists(),
         "{path:?} is missing: run all tests of the crate once, or `cargo build --examples`"
