@@ -272,4 +272,16 @@ async fn cleared_box_stays_clear() {
             .await;
         assert_eq!(browser.eval(boxes).await, json!([false, true]), "{step}");
     }
+
+    let first_box = "return document.querySelector('[data-choice=a]')?.id ?? null";
+    let old = browser.eval(first_box).await;
+    cli(&world, "operator", "run replan a");
+    wait_for("the new plan is shown", async || {
+        browser.goes_to("/app/acme/changes/waiting").await;
+        (browser.count("input[form=selection]").await == 2 && browser.eval(first_box).await != old)
+            .then_some(())
+    })
+    .await;
+    let cleared = "return [...document.querySelectorAll('input[form=selection]:not(:checked)')].map((box) => box.dataset.choice)";
+    assert_eq!(browser.eval(cleared).await, json!(["a"]));
 }

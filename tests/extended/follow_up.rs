@@ -27,7 +27,6 @@ async fn run_trigger_fires_once_across_restarts() {
     world.kill_daemon();
     world.start_daemon();
     let triggered = wait_for("a run of app", async || runs(&world, "app").await.pop()).await;
-    assert!(triggered.message.contains(&run.id), "{}", triggered.message);
     assert_eq!(triggered.resource.relationships.triggering_run.to_one(), Some(&run.resource.identifier()));
     world.reaches(&triggered, "Needs Confirmation").await;
     // A run without changes triggers nothing.

@@ -90,7 +90,8 @@ impl Choices {
         if is_url {
             config::check_public_url(text).map_err(|why| invalid(IDENTIFIER, why))?;
         } else {
-            vcs_types::check_identifier(text).map_err(|why| invalid(IDENTIFIER, why))?;
+            vcs_types::check_identifier(text)
+                .map_err(|why| invalid(IDENTIFIER, format!("{why}, nor a git URL")))?;
         }
         let serves = |forge: &Forge| !is_url || forge.site.identifier(text).is_some();
         let kept = old.map(|old| &old.host).filter(|_| connection.is_none());
@@ -191,6 +192,7 @@ mod tests {
             (true, "https://token@other.test/a/b", None, "must not contain a user"),
             (true, "ext::sh -c x", None, "not a repository URL"),
             (true, "../b", None, "absolute"),
+            (true, "not a url", None, "nor a git URL"),
             (false, "https://other.test/a/b", None, "only an owner"),
             (false, "https://forge.test/a/b", None, "manage VCS settings"),
         ] {

@@ -146,7 +146,7 @@ impl<'a> RunJson<'a> {
             id: &run.id,
             workspace: run.workspace_name.as_deref(),
             state: run.state_name(),
-            label: run.label(),
+            label: if run.label() == lifecycle::next_step::QUEUED { run.state_name() } else { run.label() },
             status: &run.status,
             is_final: run.is_final(),
             is_canceling: run.is_canceling(),

@@ -4,20 +4,29 @@ const stored = (key) => JSON.parse(sessionStorage.getItem(`${key} ${location.pat
 const store = (key, value) => sessionStorage.setItem(`${key} ${location.pathname}`, JSON.stringify(value));
 const all = (css, within = document) => [...within.querySelectorAll(css)];
 
-// The boxes that the user has set, by their IDs. They outlast Back, a reload and a decision on other boxes.
-const choices = stored("choices") ?? {};
+// The boxes that the user has set, by their IDs, on any page. They outlast Back, a reload and a decision on other boxes.
+const choices = () => JSON.parse(sessionStorage.getItem("choices") ?? "{}");
+const remember = (boxes, isChecked) => {
+  if (boxes.length) sessionStorage.setItem("choices", JSON.stringify({ ...choices(), ...Object.fromEntries(boxes.map((box) => [box.id, isChecked])) }));
+};
 const known = new Set(all("[data-choice]").map((box) => box.id));
 let isReading = false;
 for (const event of ["scroll", "click", "keydown"]) addEventListener(event, () => { isReading = true; }, { passive: true });
 
 const boxesOf = (form) => [...form.elements].filter((field) => "choice" in field.dataset);
 const showChoices = () => {
+  // A plan starts unselected if it arrives where the user may have read past it, or replaces one that the user left out.
+  const leftOut = new Set(stored("left-out"));
+  const earlier = choices();
+  remember(all("[data-choice]").filter((box) => !(box.id in earlier) && ((!known.has(box.id) && isReading) || leftOut.has(box.dataset.choice))), false);
+  const chosen = choices();
   for (const box of all("[data-choice]")) {
-    // The user may already have read past the place of a plan that arrives now.
-    if (!known.has(box.id) && isReading) choices[box.id] ??= false;
     known.add(box.id);
-    if (box.id in choices) box.checked = choices[box.id];
+    if (!(box.id in chosen)) continue;
+    box.checked = chosen[box.id];
+    if (box.dataset.choice) leftOut[box.checked ? "delete" : "add"](box.dataset.choice);
   }
+  store("left-out", [...leftOut]);
   for (const words of all("[data-unscripted]")) words.hidden = true;
   for (const toggle of all("[data-toggle]")) toggle.hidden = all("[data-choice]:not([data-remarked])", toggle.closest(".group")).length < 2;
   for (const part of all("[data-of]")) part.hidden = !document.getElementById(part.dataset.of)?.checked;
@@ -33,8 +42,7 @@ const showChoices = () => {
   }
 };
 const choose = (boxes, isChecked) => {
-  for (const box of boxes) choices[box.id] = isChecked;
-  store("choices", choices);
+  remember(boxes, isChecked);
   showChoices();
 };
 addEventListener("change", ({ target }) => { if ("choice" in target.dataset) choose([target], target.checked); });

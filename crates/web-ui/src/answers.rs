@@ -15,6 +15,8 @@ const SECRET_TTL: SignedDuration = SignedDuration::from_secs(10);
 /// Beyond either limit, the oldest answer is dropped.
 const MAX_ANSWERS: usize = 4096;
 const MAX_BYTES: usize = 32 << 20;
+/// How many submissions are recognized after their answers are dropped.
+const MAX_SENT: usize = 50_000;
 
 /// A redirect.
 #[derive(Clone)]
@@ -41,17 +43,21 @@ struct Entry {
 }
 
 #[derive(Default)]
-pub(crate) struct Answers(Mutex<VecDeque<Entry>>);
+pub(crate) struct Answers {
+    recent: Mutex<VecDeque<Entry>>,
+    /// The IDs of all submissions, oldest first.
+    sent: Mutex<VecDeque<String>>,
+}
 
 impl Answers {
-    /// Calls `start` unless this is a repetition, which gets the first answer.
+    /// Calls `start` unless this is a repetition, which gets the first answer. If that is gone, `start` gets `true`.
     pub(crate) fn once(
         &self,
         submission: Submission,
         now: Timestamp,
-        start: impl FnOnce() -> BoxFuture<'static, Answer>,
+        start: impl FnOnce(bool) -> BoxFuture<'static, Answer>,
     ) -> Shared<BoxFuture<'static, Answer>> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
         all.retain(|entry| now.duration_since(entry.at).abs() < TTL);
         if let Some(first) = all.iter().find(|entry| entry.submission.id == submission.id) {
             return first.answer.clone();
@@ -61,14 +67,19 @@ impl Answers {
             let Some(oldest) = all.pop_front() else { break };
             bytes -= oldest.submission.bytes;
         }
-        let answer = start().shared();
+        let mut sent = self.sent.lock().unwrap_or_else(PoisonError::into_inner);
+        let answer = start(sent.contains(&submission.id)).shared();
+        if sent.len() == MAX_SENT {
+            sent.pop_front();
+        }
+        sent.push_back(submission.id.clone());
         all.push_back(Entry { submission, at: now, first_shown: None, answer: answer.clone() });
         answer
     }
 
     /// The outcome of a form that this session has sent.
     pub(crate) fn outcome(&self, id: &str, session: &str, now: Timestamp) -> Option<Outcome> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
         let entry =
             all.iter_mut().find(|entry| entry.submission.id == id && entry.submission.session == session)?;
         let mut outcome = Outcome::clone(entry.answer.peek()?.outcome.as_ref()?);
@@ -90,7 +101,7 @@ mod tests {
             let outcome = Outcome { secret: Some(secret.to_owned()), ..Outcome::default() };
             let answer = Answer { headers: HeaderMap::new(), outcome: Some(Arc::new(outcome)) };
             let submission = Submission { id: "form".to_owned(), session: "ada".to_owned(), bytes: 1 };
-            answers.once(submission, now, || std::future::ready(answer).boxed())
+            answers.once(submission, now, |_| std::future::ready(answer).boxed())
         };
         let secret = |session, at| answers.outcome("form", session, at).and_then(|outcome| outcome.secret);
 
@@ -99,5 +110,12 @@ mod tests {
         assert_eq!(secret("bob", now), None);
         assert_eq!(secret("ada", now).as_deref(), Some("first"));
         assert_eq!(secret("ada", now + 2 * SECRET_TTL), None);
+        let late = Submission { id: "form".to_owned(), session: "ada".to_owned(), bytes: 1 };
+        let mut was_sent = false;
+        drop(answers.once(late, now + TTL, |is_repeated| {
+            was_sent = is_repeated;
+            std::future::pending().boxed()
+        }));
+        assert!(was_sent);
     }
 }

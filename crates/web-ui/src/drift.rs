@@ -85,8 +85,16 @@ impl<'a> DriftPage<'a> {
     fn correctable(&self) -> Vec<&WorkspaceDrift> {
         self.all
             .iter()
-            .filter(|drift| drift.can_queue && drift.check.status == DriftStatus::Drifted)
+            .filter(|drift| {
+                drift.can_queue && drift.check.status == DriftStatus::Drifted && drift.open_run.is_none()
+            })
             .collect()
+    }
+
+    /// The drifted workspaces in which a correction would wait behind another run, each with that run.
+    fn busy(&self) -> Vec<(&str, &str)> {
+        let drifted = self.all.iter().filter(|drift| drift.check.status == DriftStatus::Drifted);
+        drifted.filter_map(|drift| Some((drift.workspace.as_str(), drift.open_run.as_deref()?))).collect()
     }
 
     /// On the page of all workspaces, a clean one is left to its schedule.
@@ -196,8 +204,19 @@ pub(crate) async fn submit(
 ) -> Result<Response> {
     let client = visitor.client.in_organization(&organization);
     let named = form.all("workspace.");
-    let selected = client.drift(None).await?.into_iter().filter(|drift| named.contains(&drift.id.as_str()));
-    let selected = HashMap::from_iter(selected.map(|drift| (drift.workspace, drift.id)));
+    let mut selected = client.drift(None).await?;
+    selected.retain(|drift| named.contains(&drift.id.as_str()));
+    let is_outdated =
+        |drift: &&WorkspaceDrift| drift.open_run.is_some() || drift.check.status != DriftStatus::Drifted;
+    if let Some(drift) = selected.iter().find(is_outdated).filter(|_| action != Action::Check) {
+        let since = if drift.open_run.is_some() {
+            "has an unfinished run"
+        } else {
+            "is no longer known to have drift"
+        };
+        return Err(invalid(format!("{} {since}.", drift.workspace)));
+    }
+    let selected = HashMap::from_iter(selected.into_iter().map(|drift| (drift.workspace, drift.id)));
     if selected.is_empty() {
         return Err(invalid("No workspace with drift detection was selected."));
     }

@@ -1,13 +1,23 @@
 //! The hidden field by which a second click is told from a new request.
 
+use std::sync::LazyLock;
+
 /// The field's name.
 pub(crate) const NAME: &str = "once";
 
-/// A random value.
+/// Begins the keys that this process gives out.
+static PROCESS: LazyLock<String> = LazyLock::new(|| format!("{:x}-", jiff::Timestamp::now().as_nanosecond()));
+
+/// Whether another process made the form, so that this one cannot know whether it has been sent already.
+pub(crate) fn is_foreign(key: &str) -> bool {
+    !key.starts_with(&*PROCESS)
+}
+
+/// A new key.
 pub(crate) fn generate() -> Result<String, getrandom::Error> {
     let mut key = [0; 16];
     getrandom::fill(&mut key)?;
-    Ok(hex::encode(key))
+    Ok(format!("{}{}", *PROCESS, hex::encode(key)))
 }
 
 /// Adds the field to each form of a page that is posted. Templates escape `<` and `>` in users' text.

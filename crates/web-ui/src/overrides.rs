@@ -32,7 +32,9 @@ impl OverrideForm {
 pub(crate) fn button<'o>(mut overrides: impl Iterator<Item = &'o RunOverride> + Clone) -> &'static str {
     if overrides.clone().all(|one| one.applies) {
         "Override and apply"
-    } else if overrides.any(|one| one.applies || one.confirms) {
+    } else if overrides.clone().any(|one| one.applies) {
+        "Override, and apply where stated"
+    } else if overrides.any(|one| one.confirms) {
         "Override, and apply when possible"
     } else {
         "Override"

@@ -208,7 +208,7 @@ impl PageQuery {
 /// The CSS class and the words for a drift check's result.
 pub(crate) const fn drift(status: DriftStatus) -> (&'static str, &'static str) {
     match status {
-        DriftStatus::Clean => ("good", "No drift"),
+        DriftStatus::Clean => ("good", "Clean"),
         DriftStatus::Drifted => ("waits", "Drifted"),
         DriftStatus::ChecksFailed => ("waits", "Checks failed"),
         DriftStatus::Unknown => ("plain", "Drift unknown"),

@@ -36,7 +36,10 @@ pub(crate) async fn submit(State(site): State<Site>, request: Request, next: Nex
         Sha256::new().chain_update(format!("{salt} {session} {} ", head.uri)).chain_update(&body).finalize();
     let id = hex::encode(&digest[..16]);
     let submission = Submission { id: id.clone(), session, bytes: body.len() };
-    let answer = site.answers().once(submission, Timestamp::now(), || {
+    let answer = site.answers().once(submission, Timestamp::now(), |is_repeated| {
+        // Signing in or out twice does no harm.
+        let is_foreign = fields.get(form_key::NAME).is_some_and(|key| form_key::is_foreign(&key));
+        let is_in_doubt = (is_repeated || is_foreign) && !head.uri.path().starts_with("/app/sign-");
         let form = Form {
             id,
             page: page_of_form(&head.headers, &head.uri),
@@ -46,6 +49,15 @@ pub(crate) async fn submit(State(site): State<Site>, request: Request, next: Nex
         // A second click closes the connection of the first, which must not stop the handler halfway.
         let handled = async_util::spawn(async move {
             match read {
+                Ok(_) if is_in_doubt => {
+                    let why = if is_foreign {
+                        "The daemon has restarted since this form was loaded."
+                    } else {
+                        "This form was sent before."
+                    };
+                    let advice = "Check whether it has acted already, and if not, send it again.";
+                    Problem::new(StatusCode::CONFLICT, format!("{why} {advice}")).into_response()
+                }
                 Ok(body) => next.run(Request::from_parts(head, Body::from(body))).await,
                 Err(_) => Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "The form is larger than 2 MB.")
                     .into_response(),

@@ -77,7 +77,9 @@ pub struct Successor {
 pub enum Succession {
     /// It repeats the run with the same code.
     Retried,
-    /// It restores the code from before the run.
+    /// It is to restore the code from before the run, and has not ended.
+    Undoing,
+    /// It has restored that code.
     Undone,
     /// It plans newer code or settings.
     #[serde(other)]
@@ -89,6 +91,7 @@ impl Succession {
     pub const fn words(self) -> &'static str {
         match self {
             Self::Retried => "Retried as",
+            Self::Undoing => "An undo is open:",
             Self::Undone => "Undone by",
             Self::Replaced => "Replaced by",
         }

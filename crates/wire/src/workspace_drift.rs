@@ -25,6 +25,8 @@ pub struct WorkspaceDrift {
     pub ignore: Vec<String>,
     /// Whether the next check is waiting or running.
     pub is_checking: bool,
+    /// The ID of the first unfinished run in its queue. If that is applied, it takes the drift back.
+    pub open_run: Option<String>,
     /// Whether the workspace has applied its branch, if it watches one. A check plans the code that was applied last.
     pub branch: Option<crate::BranchStatus>,
     /// Whether the caller may start a check or a run there.

@@ -43,6 +43,9 @@ async fn equal_drift_is_shown_once_and_its_correction_waits() {
     assert_eq!(each(&change["runs"], "workspace"), serde_json::json!(["one"]));
     let run = world.client("owner").run(change["runs"][0]["id"].as_str().unwrap()).await.unwrap();
     world.reaches(&run, "Needs Confirmation").await;
+    let again = owner.post(&format!("{DRIFT}/correct"), &format!("workspace.{id}={id}")).await.unwrap_err();
+    assert!(again.contains("one has an unfinished run"), "{again}");
+    assert!(owner.get(DRIFT).await.1.contains(&format!("/runs/{}\">one<", run.id)));
 }
 
 #[tokio::test]

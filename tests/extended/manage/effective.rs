@@ -78,20 +78,14 @@ async fn forms_check_locks_and_preserve_input() {
     let (owner, planner) =
         (Visitor::sign_in(&world, "owner").await, Visitor::sign_in(&world, "planner").await);
     let id = &world.workspace("net").await.resource.id;
-    let locked_at = world
-        .client("operator")
-        .lock_workspace(id, "moving \u{202e}state")
-        .await
-        .unwrap()
-        .locked_at()
-        .unwrap();
+    world.client("operator").lock_workspace(id, "moving \u{202e}state").await.unwrap();
     let page = owner.get(NET).await.1;
     assert!(
         page.contains("Force unlock") && page.contains(r"moving \u{202e}state") && !page.contains('\u{202e}')
     );
     owner.post(&format!("{NET}/unlock"), "").await.unwrap_err();
-    owner.post(&format!("{NET}/force-unlock"), "locked_at=2020-01-01T00:00:00Z").await.unwrap_err();
-    owner.post(&format!("{NET}/force-unlock"), &format!("locked_at={locked_at}")).await.unwrap();
+    owner.post(&format!("{NET}/force-unlock"), "shown=another-lock").await.unwrap_err();
+    owner.post(&format!("{NET}/force-unlock"), &owner.shown(NET, "/force-unlock").await).await.unwrap();
 
     let page =
         planner.post(&format!("{NET}/runs"), "message=Why&kind=refresh-only&replace=a.b").await.unwrap_err();

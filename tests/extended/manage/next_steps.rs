@@ -13,7 +13,7 @@ async fn new_workspace_takes_a_git_url_and_follows_pushes() {
     let world = setup.block(&forge.connection()).start();
     let url = format!("{}/acme/infra.git", forge.address());
     let owner = Visitor::sign_in(&world, "owner").await;
-    let project = json_of(&world, "project list")["projects"][0]["id"].as_str().unwrap().to_owned();
+    let project = world.client("owner").projects().await.unwrap().remove(0).id;
 
     let form = format!("name=by-page&project={project}&identifier={url}&connection=");
     owner.post("/app/acme/new-workspace", &form).await.unwrap();
@@ -51,7 +51,7 @@ async fn change_names_its_failed_policy_and_overrides_it_for_all() {
     let owner = Visitor::sign_in(&world, "owner").await;
     let change = "/app/acme/changes/waiting";
     let page = owner.get(change).await.1;
-    assert!(page.contains("cheap") && page.contains("Override and apply"), "{page}");
+    assert!(page.contains("cheap") && page.contains("Override, and apply where stated"), "{page}");
     assert!(!Visitor::sign_in(&world, "reader").await.get(change).await.1.contains("/override"));
 
     let shown = owner.shown(change, "/override").await;
@@ -93,9 +93,49 @@ async fn reading_pages_adds_nothing_to_the_audit_log() {
     let owner = Visitor::sign_in(&world, "owner").await;
     let before = piped(&world, "owner", "audit list --json", "").1;
 
-    for path in ["", "/drift", "/changes/waiting", "/workspaces/net", &format!("/runs/{}", run.id)] {
+    for path in
+        ["", "/drift", "/changes/waiting", "/workspaces/net", &format!("/workspaces/net/runs/{}", run.id)]
+    {
         assert_eq!(owner.get(&format!("/app/acme{path}")).await.0, 200, "{path}");
     }
 
     assert_eq!(ok(&world, "audit list --json"), before);
+}
+
+#[tokio::test]
+async fn form_from_before_a_restart_is_not_repeated() {
+    let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
+    world.workspace("net").await;
+    let owner = Visitor::sign_in(&world, "owner").await;
+    let page = owner.get("/app/acme/workspaces/net").await.1;
+    let key = page.split_once(r#"name="once" value=""#).unwrap().1.split_once('"').unwrap().0;
+    let form = format!("once={key}");
+    owner.post("/app/acme/workspaces/net/lock", &form).await.unwrap();
+    ok(&world, "workspace unlock net");
+    world.kill_daemon();
+    world.start_daemon();
+
+    let refused = Visitor::sign_in(&world, "owner").await.post("/app/acme/workspaces/net/lock", &form).await;
+
+    assert!(refused.unwrap_err().contains("has restarted since this form was loaded"));
+    assert!(!world.workspace("net").await.locked);
+}
+
+#[tokio::test]
+async fn run_of_a_change_is_retried_once() {
+    let world =
+        Setup::new().workspace("a", terraform::BROKEN_PLAN).workspace("b", terraform::BROKEN_PLAN).start();
+    world.workspace("b").await;
+    piped(&world, "owner", "run start * --follow", "");
+    let change =
+        format!("/app/acme/changes/{}", json_of(&world, "change show latest")["id"].as_str().unwrap());
+    let owner = Visitor::sign_in(&world, "owner").await;
+    let shown = owner.shown(&change, "/retry").await;
+    owner.post(&format!("{change}/retry"), &shown).await.unwrap();
+    let have_failed = async || (ok(&world, "run list").matches("Plan Errored").count() == 4).then_some(());
+    wait_for("the retries fail", have_failed).await;
+
+    let refused = owner.post(&format!("{change}/retry"), &shown).await.unwrap_err();
+
+    assert!(refused.contains("has taken its place"), "{refused}");
 }

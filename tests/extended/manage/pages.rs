@@ -104,7 +104,7 @@ async fn forms_update_only_edits_and_hide_secrets() {
 
     let new = format!("{APP}/variables/new");
     let page = owner
-        .post(&new, &format!("key={MARKUP}&value=hunter2&sensitive=on&description=kept"))
+        .post(&new, &format!("key={MARKUP}&value=hunter2&sensitive=on&description=kept&was.key=&was.value=&was.sensitive=&was.description="))
         .await
         .unwrap_err();
     assert!(page.contains("kept") && page.contains("Enter them again"), "{page}");
@@ -166,6 +166,6 @@ async fn filters_lists_diffs_states_and_retries_runs() {
     let retry = format!("{NET}/runs/{}/retry", run.id);
     assert!(!reader.get(&format!("{NET}/runs/{}", run.id)).await.1.contains(&retry));
     reader.post(&retry, "").await.unwrap_err();
-    owner.post(&retry, "").await.unwrap();
+    owner.post(&retry, &owner.shown(&format!("{NET}/runs/{}", run.id), "/retry").await).await.unwrap();
     world.reaches(&crate::support::newest(&world).await, "Needs Confirmation").await;
 }

@@ -23,7 +23,7 @@ async fn change_shows_each_edit_once_and_can_be_filtered() {
     assert!(change["shown"].is_null() && change["edits"]["sections"].as_array().unwrap().len() == 1);
     let (visitor, id) = (Visitor::sign_in(&world, "owner").await, change["id"].as_str().unwrap());
     let page = async |query: &str| visitor.get(&format!("/app/acme/changes/{id}{query}")).await;
-    assert_eq!(page("").await.1.matches("type=\"checkbox\"").count(), 3);
+    assert_eq!(page("").await.1.matches("form=\"selection\"").count(), 3);
     let filtered = page("?address=aws_vpc&action=").await.1;
     assert!(!filtered.contains("type=\"checkbox\"") && !filtered.contains("value=\"confirm\""), "{filtered}");
     assert_eq!(page("?action=explode").await.0, 400);

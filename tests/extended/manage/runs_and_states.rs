@@ -19,7 +19,7 @@ async fn retry_reuses_inputs_but_requires_confirmation() {
     fails(&world, "reader", "run retry net", 1, "plan access");
     assert_eq!(piped(&world, "operator", "run retry net", "").0, 0);
     let retry = world.reaches(&newest(&world).await, "Needs Confirmation").await;
-    assert!(!retry.auto_apply && !retry.allow_new_state && retry.message.ends_with(": first"));
+    assert!(!retry.auto_apply && !retry.allow_new_state && retry.message == "first");
     assert_eq!(retry.options.target_addrs, ["terraform_data.second"]);
     assert!(ok(&world, "run show net").contains("-/+ terraform_data.second"));
     fails(&world, "operator", "run retry net", 1, "has not finished");
@@ -38,7 +38,7 @@ async fn retry_requires_values_for_hidden_variables() {
     let users = |filter: &str| each(&json_of(&world, &format!("run list {filter}"))["runs"], "created_by");
     assert_eq!(users("--type plan-only"), json!(["owner", "planner", "owner"]));
     assert_eq!(users("--user planner"), json!(["planner"]));
-    assert_eq!(users("net --search Retry"), json!(["owner", "planner"]));
+    assert_eq!(users("net --search audit"), json!(["owner", "planner", "owner"]));
     assert_eq!(users("--type destroy"), json!([]));
     assert_eq!(users("--commit abc"), json!([]));
 }

@@ -64,7 +64,9 @@ async fn scene() -> World {
     let destroy = client::NewRun { is_destroy: true, ..client::NewRun::default() };
     let destroy = world.queue_as("operator", "w-destroyed", destroy).await;
     world.confirm(&world.reaches(&destroy, "Needs Confirmation").await).await;
-    piped(&world, "operator", "run start w-flagged --var size=other --follow", "");
+    ok(&world, "run start w-flagged --var size=other");
+    let waits = async || ok(&world, "run list w-flagged").contains("Needs Confirmation").then_some(());
+    wait_for("w-flagged is planned", waits).await;
     ok(&world, "run discard w-flagged");
     ok(&world, "workspace lock w-locked");
     ok(&world, "freeze start w-frozen --reason incident");

@@ -106,7 +106,7 @@ async fn confirmations_cover_only_warnings_that_were_shown() {
     let form = "code.frozen=frozen&reason=x";
     visitor.post(&format!("{path}/override"), form).await.unwrap_err();
     let (status, _, stderr) = piped(&world, "operator", &format!("run confirm {}", run.id), "");
-    assert!(status == 0 && stderr.contains("confirmed yet"), "{stderr}");
+    assert!(status == 0 && stderr.contains("first plan"), "{stderr}");
     let shown = visitor.shown(&path, "/override").await;
     visitor.post(&format!("{path}/override"), &format!("{form}&{shown}")).await.unwrap();
     world.reaches(&run, "Applied").await;

@@ -27,6 +27,8 @@ pub(super) async fn list(
     let checks = watcher.assessments((ids.len() == 1).then_some(&ids)).await?;
     let branches = watcher.branch_statuses(Some(&ids)).await?;
     let mut branches = HashMap::<_, _>::from_iter(branches.into_iter().map(|one| (one.workspace, one)));
+    let queued = reader.api.store().queues(&ids).await?.into_iter().filter(|run| !run.entry.bypasses_queue);
+    let open_runs = HashMap::<_, _>::from_iter(queued.rev().map(|run| (run.workspace, run.entry.run)));
     let described = |workspace: Workspace| {
         let check = checks.get(&workspace.id);
         WorkspaceDrift {
@@ -36,6 +38,7 @@ pub(super) async fn list(
             error: check.and_then(|check| check.result.clone().err()),
             ignore: ignored[&workspace.id].clone(),
             is_checking: pending.contains(&workspace.id),
+            open_run: open_runs.get(&workspace.id).map(ToString::to_string),
             branch: branches.remove(&workspace.id).map(branches::shown),
             can_queue: reader.user.access(&workspace).allows(Action::QueueRun),
             workspace: workspace.name,

@@ -80,7 +80,8 @@ fn succession(run: &Run, later: &Run) -> Option<Succession> {
         Some(Predecessor::Replaced { run: earlier, .. }) if *earlier == run.id => Some(Succession::Replaced),
         _ => {
             let undoes = later.options.undoes.as_ref().is_some_and(|undone| undone.run == run.id);
-            (undoes && !later.was_dropped()).then_some(Succession::Undone)
+            let how = if later.state.is_final() { Succession::Undone } else { Succession::Undoing };
+            (undoes && !later.was_dropped() && !later.was_unsuccessful()).then_some(how)
         }
     }
 }

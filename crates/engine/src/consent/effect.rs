@@ -13,13 +13,15 @@ const STARTS: &str = "The apply starts at once.";
 pub(super) struct Effect {
     pub(super) words: String,
     pub(super) applies: bool,
+    /// Whether the plan then needs no further confirmation.
+    pub(super) confirms: bool,
 }
 
 pub(super) fn of(run: &Run, readiness: &Readiness, user: &str, obstacle: Obstacle) -> Effect {
     let own = readiness.blockers.iter().filter(|one| Obstacle::of(one) == Some(obstacle));
     let blockers = Vec::from_iter(own.map(ToString::to_string)).join("; and for ");
     let plan = run.plan.as_ref().map(store::PlanSummary::in_one_line).unwrap_or_default();
-    let said = |words: String| Effect { words, applies: false };
+    let said = |words: String| Effect { words, applies: false, confirms: false };
     let confirming = |waits: &str| {
         let state = run.state;
         let applies = state != State::PolicyOverride
@@ -29,12 +31,15 @@ pub(super) fn of(run: &Run, readiness: &Readiness, user: &str, obstacle: Obstacl
         Effect {
             words: format!("Confirms the plan ({plan}). The apply does not wait for {waits}. {then}"),
             applies,
+            confirms: true,
         }
     };
     match obstacle {
-        Obstacle::Order if run.state.is_apply_queued() => {
-            Effect { words: format!("The apply no longer waits for {blockers}. {STARTS}"), applies: true }
-        }
+        Obstacle::Order if run.state.is_apply_queued() => Effect {
+            words: format!("The apply no longer waits for {blockers}. {STARTS}"),
+            applies: true,
+            confirms: false,
+        },
         Obstacle::Order => said(format!("The run no longer waits for {blockers}. {}", after_plan(run))),
         Obstacle::Queue => said(format!(
             "Discards or cancels the runs ahead of this one, so that it goes first. {}",
@@ -47,17 +52,17 @@ pub(super) fn of(run: &Run, readiness: &Readiness, user: &str, obstacle: Obstacl
         Obstacle::Policies => {
             let is_allowed = readiness.auto_apply == Decision::Allowed;
             let applies = is_allowed && readiness.blockers.is_empty();
+            let confirms = is_allowed || !run.approvals().confirmations.is_empty();
             let then = match () {
                 () if applies => STARTS,
-                () if is_allowed || !run.approvals().confirmations.is_empty() => {
-                    "It is applied once nothing else blocks it."
-                }
+                () if confirms => "It is applied once nothing else blocks it.",
                 () if readiness.needs_approval() => "It then waits for its approvals.",
                 () => "It then waits for a confirmation.",
             };
             Effect {
                 words: format!("The plan ({plan}) continues in spite of its failed policies. {then}"),
                 applies,
+                confirms,
             }
         }
         Obstacle::Freezes | Obstacle::Fetch => confirming(&blockers),

@@ -128,9 +128,8 @@ impl Engine {
                 Err(failure @ Refusal::Failed(_)) => return Err(failure),
                 Err(refusal) => (Vec::new(), Some(refusal.to_string())),
             };
-            let confirms = obstacle.confirms();
-            let ships = confirms || obstacle == Obstacle::Order;
-            let Effect { words, applies } =
+            let ships = obstacle.confirms() || obstacle == Obstacle::Order;
+            let Effect { words, applies, confirms } =
                 effect::of(subject.run, subject.readiness, &subject.caller.name(), obstacle);
             let plan = ReviewStatus::of(subject.run, subject.readiness).token;
             let stopped = Vec::from_iter(discards.iter().map(|run| run.id));

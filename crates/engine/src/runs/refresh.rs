@@ -48,13 +48,27 @@ impl Context {
         let Some(pool) = unless_refused(self.settings.choose_pool(&workspace, &settings).await)? else {
             return Ok(false);
         };
-        let is_local = self.authorizer().execution_mode(&workspace, &settings) == ExecutionMode::Local;
-        if is_local
+        let mode = self.authorizer().execution_mode(&workspace, &settings);
+        if mode == ExecutionMode::Local
             || pool.as_ref().map(|pool| pool.id) == run.options.agent_pool.as_ref().map(|pool| pool.id)
         {
             return Ok(false);
         }
-        self.refresh_credentials(run).await?;
+        let Ok(Some(queued)) = snapshot::read(self.store.blobs(), &RunDir::new(&self.data_dir, run.id))
+        else {
+            return Ok(false);
+        };
+        let moved = match run.facts.plan_only {
+            false => with_credentials(queued, settings),
+            // It keeps its environment, and the other pool must not get secrets that the workspace no longer has.
+            true if queued.has_weaker_environment
+                || queued.sensitive_environment == settings.sensitive_environment =>
+            {
+                queued
+            }
+            true => return Ok(false),
+        };
+        self.replace_snapshot(run, Settings { execution_mode: Some(mode), ..moved }).await?;
         self.capacity.board.remove(run.id);
         self.store.reassign(run.id, pool, run.facts.fetches).await.map(|()| true)
     }
@@ -62,14 +76,7 @@ impl Context {
     /// Updates only the environment and the SSH key of a run that has left the queue.
     pub(crate) async fn refresh_credentials(&self, run: &Run) -> Result<(), store::Error> {
         let Some((_, queued, current)) = self.old_and_current(run).await? else { return Ok(()) };
-        let Settings { environment, sensitive_environment, api_environment, ssh_private_key, .. } = current;
-        let settings = Settings {
-            environment,
-            sensitive_environment,
-            api_environment,
-            ssh_private_key,
-            ..queued.clone()
-        };
+        let settings = with_credentials(queued.clone(), current);
         if settings == queued { Ok(()) } else { self.replace_snapshot(run, settings).await }
     }
 
@@ -107,6 +114,11 @@ impl Context {
         }
         Ok(())
     }
+}
+
+fn with_credentials(queued: Settings, current: Settings) -> Settings {
+    let Settings { environment, sensitive_environment, api_environment, ssh_private_key, .. } = current;
+    Settings { environment, sensitive_environment, api_environment, ssh_private_key, ..queued }
 }
 
 /// Only an error that a retry can resolve remains.

@@ -158,11 +158,18 @@ impl Engine {
         }
     }
 
-    /// A later run that is unfinished, or that had other code. A retry would only wait for it, or roll it back.
+    /// Its retry in the same change, or a later run that is unfinished or had other code. A retry would only repeat that run, wait for
+    /// it, or roll it back.
     async fn later_than(&self, run: &Run) -> Result<Option<Run>, store::Error> {
         let filter = RunFilter { workspace: Some(run.workspace), ..RunFilter::default() };
         let mut later =
             self.context.store.newest_runs(&filter, PageRequest::first(MAX_SEARCHED)).await?.items;
+        let retried = Predecessor::Retried { run: run.id };
+        if let Some(retry) = later.iter().find(|other| {
+            other.options.follows.as_deref() == Some(&retried) && other.options.change == run.options.change
+        }) {
+            return Ok(Some(retry.clone()));
+        }
         later.retain(|other| other.seq > run.seq && !other.was_dropped());
         if run.facts.plan_only {
             return Ok(later
