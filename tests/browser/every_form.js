@@ -42,6 +42,9 @@ const fill = (form, serial) => {
       field.dispatchEvent(new Event("input", { bubbles: true }));
     }
   }
+  // An editor saves only what was changed.
+  const editable = form.querySelector("select[name=access]");
+  if (editable) editable.selectedIndex = [...editable.options].findIndex((option) => !option.defaultSelected && option.value !== "custom");
   for (const select of form.querySelectorAll("select:invalid")) select.selectedIndex = 1;
   for (const box of form.elements) if ("choice" in box.dataset && !box.checked) box.click();
 };

@@ -38,8 +38,8 @@ async fn opened_port_is_visible_above_tag_change() {
         assert!(is_in_view(&browser, "0.0.0.0/0").await, "{name}");
         if name == "wide" {
             let claims = [
-                (".group", "1 workspace also updates aws_security_group.database"),
-                (".group .members", "prod"),
+                (".card.group", "1 workspace also updates aws_security_group.database"),
+                (".card.group .members", "prod"),
                 (".group .diff", "0.0.0.0/0"),
                 (".group ~ .group h3", "3 workspaces update"),
                 (".group ~ .group .changes > *", "tags_all.Team change on 107 resources"),

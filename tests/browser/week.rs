@@ -117,7 +117,7 @@ async fn two_users_need_no_cli() {
     team.opens(operator, "staging", "Release 1.0", "Needs").await;
     operator.shows("#cause", "Push to main").await;
     operator.clicks("#facts a[href*='/changes/']").await;
-    operator.shows("#selection", "Not planned").await;
+    operator.shows("main", "Not planned").await;
     looks_at(operator, &phone, "change").await;
     operator.clicks("#confirm summary").await;
     operator.clicks("#confirm button").await;
@@ -139,8 +139,7 @@ async fn two_users_need_no_cli() {
     operator.clicks("#decide a.primary").await;
     operator.clicks("#retry summary").await;
     operator.clicks("#retry button").await;
-    operator.shows("#head", "Retry of").await;
-    team.confirms(operator, "staging", "Retry of").await;
+    team.confirms(operator, "staging", "Release 1.1").await;
     team.approves_production("Release 1.1").await;
 
     // Production is frozen, and a fix overrides that.

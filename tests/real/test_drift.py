@@ -5,6 +5,7 @@ import json
 import pytest
 
 from harness.daemon import Daemon
+from harness.pages import page
 from harness.util import wait_for, write_files
 
 RARELY = 'drift_detection { cron = "0 0 29 2 *" }\n'
@@ -181,3 +182,29 @@ def test_a_change_behind_terraforms_back_is_reported_once_and_clears_after_repai
     daemon.apply("app", "--var", "level=info")
     wait_for("the check after the repair", lambda: daemon.json("drift", "show", "app")["status"] == "clean")
     assert [message["trigger"] for message in received if "trigger" in message] == ["assessment:drifted"]
+
+
+@pytest.mark.slow
+def test_the_page_shows_a_changed_tag_once_and_corrects_it(daemon, moto):
+    for name in ("shop-dev", "shop-prod"):
+        queue = f'resource "aws_sns_topic" "orders" {{\nname = "{name}"\ntags = {{ Team = "payments" }}\n}}\n'
+        daemon.workspace(name, {"main.tf": moto.provider() + queue}, blocks=RARELY, environment=moto.env)
+    daemon.start()
+    sns = moto.client("sns")
+    for name in ("shop-dev", "shop-prod"):
+        daemon.apply(name)
+    topics = [topic["TopicArn"] for topic in sns.list_topics()["Topics"]]
+    for topic in topics:
+        sns.tag_resource(ResourceArn=topic, Tags=[{"Key": "Team", "Value": "by-hand"}])
+    daemon.cli("drift", "check", "shop-*", status=1)
+
+    shown = page(daemon, "drift")
+
+    assert "Drift in 2 of 2 workspaces." in shown
+    outside, corrections = shown.split('id="changed"')[1].split('id="corrections"')
+    assert outside.count("aws_sns_topic.orders: tags") == 1
+    assert "by-hand" in corrections
+    assert corrections.count("In 2 workspaces") == 1
+    daemon.cli("run", "start", "drifted", "--auto-apply", "--follow")
+    tags = [sns.list_tags_for_resource(ResourceArn=topic)["Tags"] for topic in topics]
+    assert tags == [[{"Key": "Team", "Value": "payments"}]] * 2

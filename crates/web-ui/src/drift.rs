@@ -140,16 +140,26 @@ impl<'a> DriftPage<'a> {
         ignored
     }
 
-    /// The outside changes of one workspace that no correction would touch.
-    fn without_effect(&self) -> Vec<&str> {
-        let found =
-            self.all.iter().filter(|_| self.head.is_some()).filter_map(|drift| drift.findings.as_ref());
-        let addresses = found.flat_map(|found| {
-            let changes = found.external_changes.iter();
-            changes
-                .filter(|change| found.proposed_changes.iter().all(|other| other.address != change.address))
-        });
-        addresses.map(|change| change.address.as_str()).collect()
+    /// Each outside change, with its workspaces. A plan has values only for those that affect other resources.
+    fn outside(&self) -> BTreeMap<String, Vec<&str>> {
+        let mut outside = BTreeMap::<_, Vec<_>>::new();
+        for drift in self.all.iter().filter(|drift| self.head.is_some() || has_findings(drift)) {
+            let Some(found) = &drift.findings else { continue };
+            for change in &found.external_changes {
+                let what = match change.action {
+                    review::Action::Destroy => "deleted".to_owned(),
+                    _ if change.attributes.is_empty() => "changed".to_owned(),
+                    _ => format!("{} changed", change.attributes.join(", ")),
+                };
+                let is_corrected = found.proposed_changes.iter().any(|other| other.address == change.address);
+                let note = if is_corrected { "" } else { ", with nothing to correct" };
+                outside
+                    .entry(format!("{}: {what}{note}", change.address))
+                    .or_default()
+                    .push(&*drift.workspace);
+            }
+        }
+        outside
     }
 }
 

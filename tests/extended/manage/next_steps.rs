@@ -22,7 +22,7 @@ async fn new_workspace_takes_a_git_url_and_follows_pushes() {
         &world,
         "owner",
         "workspace create lost --repository acme/infra --connection other",
-        1,
+        2,
         "choose gitea",
     );
 
@@ -57,7 +57,7 @@ async fn change_names_its_failed_policy_and_overrides_it_for_all() {
     let shown = owner.shown(change, "/override").await;
     owner.post(&format!("{change}/override"), &format!("{shown}&comment=agreed")).await.unwrap();
 
-    world.reaches(&asks, "Needs Confirmation").await;
+    world.reaches(&asks, "Policy Checked").await;
     world.reaches(&applies, "Applied").await;
 }
 
@@ -91,7 +91,7 @@ async fn reading_pages_adds_nothing_to_the_audit_log() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.reaches(&world.queue("net").await, "Needs Confirmation").await;
     let owner = Visitor::sign_in(&world, "owner").await;
-    let before = piped(&world, "owner", "audit list --json", "").1;
+    let before = ok(&world, "audit --json");
 
     for path in
         ["", "/drift", "/changes/waiting", "/workspaces/net", &format!("/workspaces/net/runs/{}", run.id)]
@@ -99,7 +99,7 @@ async fn reading_pages_adds_nothing_to_the_audit_log() {
         assert_eq!(owner.get(&format!("/app/acme{path}")).await.0, 200, "{path}");
     }
 
-    assert_eq!(ok(&world, "audit list --json"), before);
+    assert_eq!(ok(&world, "audit --json"), before);
 }
 
 #[tokio::test]

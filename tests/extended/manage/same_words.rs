@@ -18,7 +18,7 @@ const EXPECTED: [(&str, &str, &str, bool); 17] = [
     ("w-destroyed", "Destroyed", "Applied", false),
     ("w-drifted", "Drifted", "Applied", true),
     ("w-flagged", "Flagged", "Discarded", true),
-    ("w-frozen", "Behind", "Confirmed, Frozen", false),
+    ("w-frozen", "Behind", "Confirmed, frozen", false),
     ("w-hook", "Hook failed", "Applied", false),
     ("w-locked", "Unknown", "Pending", false),
     ("w-new", "Unknown", "", false),
