@@ -94,8 +94,12 @@ impl Browser {
         if !looks.script {
             options["prefs"] = json!({ "profile.managed_default_content_settings.javascript": 2 });
         }
+        let timeouts = json!({ "script": 5 * WAIT_TIMEOUT.as_millis() });
         let driver = ClientBuilder::new(HttpConnector::new())
-            .capabilities(Capabilities::from_iter([("goog:chromeOptions".to_owned(), options)]))
+            .capabilities(Capabilities::from_iter([
+                ("goog:chromeOptions".to_owned(), options),
+                ("timeouts".to_owned(), timeouts),
+            ]))
             .connect(&format!("http://127.0.0.1:{port}"))
             .await
             .expect("a browser");
@@ -182,7 +186,13 @@ impl Browser {
             if read.contains(text) {
                 return;
             }
-            assert!(started.elapsed() < *WAIT_TIMEOUT, "{css} does not show {text:?}, but:\n{read}");
+            if started.elapsed() > *WAIT_TIMEOUT {
+                let page = self.try_eval("return document.querySelector('main').innerText").await;
+                panic!(
+                    "{css} does not show {text:?}, but {read:?}, on this page: {}",
+                    page.unwrap_or_default()
+                );
+            }
             tokio::time::sleep(std::time::Duration::from_millis(20)).await;
         }
     }

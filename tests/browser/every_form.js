@@ -29,7 +29,7 @@ const crawl = async () => {
 // Opens and fills a form. A field that takes no free text needs a value here.
 const fill = (form, serial) => {
   const values = { name: `typed-${serial}`, key: `typed_${serial}`, url: "http://127.0.0.1/hook", workspaces: "bystander", confirmation: location.pathname.split("/")[4] };
-  if (form.action.endsWith("/attach")) values.name = "bystander";
+  if (location.pathname.endsWith("/attach")) values.name = "bystander";
   for (let panel = form.closest("details"); panel; panel = panel.parentElement.closest("details")) panel.open = true;
   const isNew = (field) => !field.value && (field.name in values || field.required || ["comment", "reason", "message", "description", "body", "tags"].includes(field.name));
   for (const field of form.querySelectorAll("input:not([type=hidden]), textarea")) {

@@ -86,7 +86,7 @@ async fn deeds(world: &World, cursor: &mut Option<String>) -> Vec<String> {
         *cursor = Some(last.entry.cursor.clone());
         let own = lines.iter().map(|line| &line.entry).filter(|entry| entry.actor == "owner");
         let writes = own.filter(|entry| !entry.action.starts_with("GET"));
-        deeds.extend(writes.map(|entry| format!("{} {}", entry.action, entry.target)));
+        deeds.extend(writes.map(|entry| format!("{} {} {:?}", entry.action, entry.target, entry.resources)));
     }
 }
 

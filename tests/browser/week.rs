@@ -149,7 +149,7 @@ async fn two_users_need_no_cli() {
     owner.types("#reason", "Year end").await;
     looks_at(owner, &phone, "new-freeze").await;
     owner.clicks("#editor button").await;
-    owner.shows("#freeze-1", "Year end").await;
+    owner.shows("main section.card", "Year end").await;
     owner.goes_to("/app/acme/workspaces/production/governance").await;
     owner.shows("#order", "staging").await;
     looks_at(owner, &phone, "governance").await;
@@ -166,9 +166,9 @@ async fn two_users_need_no_cli() {
     owner.shows("#head", "Applied").await;
     owner.clicks(".top nav a").await;
     owner.clicks(".freeze a").await;
-    owner.clicks("#freeze-1 summary").await;
+    owner.clicks("main section.card summary").await;
     looks_at(owner, &phone, "freezes").await;
-    owner.clicks("#freeze-1 button").await;
+    owner.clicks("main section.card button").await;
     owner.shows("main", "There are no freezes").await;
 
     // Who changed the app last?

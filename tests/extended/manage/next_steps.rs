@@ -27,7 +27,7 @@ async fn new_workspace_takes_a_git_url_and_follows_pushes() {
     );
 
     for name in ["by-page", "by-name"] {
-        world.auto_applies(name, "Applied").await;
+        world.reaches(&world.queue_as("owner", name, auto_apply()).await, "Applied").await;
     }
     forge.push(&[("more.tf", "resource \"terraform_data\" \"more\" {}")]);
     for name in ["by-page", "by-name"] {

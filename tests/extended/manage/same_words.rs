@@ -11,7 +11,7 @@ const DENY: &str = "package p\nimport rego.v1\ndeny contains \"nothing is good e
 /// Each workspace, with its status and that of its last run. `true` if the home page lists it under the former.
 const EXPECTED: [(&str, &str, &str, bool); 17] = [
     ("w-applied", "Up to date", "Applied", false),
-    ("w-applying", "Unknown", "Applying", false),
+    ("w-applying", "Behind", "Applying", false),
     ("w-approval", "Behind", "Needs Approval", false),
     ("w-blocked", "Blocked", "", true),
     ("w-broken", "Unknown", "Plan Errored", false),
@@ -43,6 +43,7 @@ async fn scene() -> World {
             ),
             "w-hook" => (terraform::SIMPLE.to_owned(), hook("after_apply", "exit 1")),
             "w-partly" => (terraform::BROKEN_APPLY.to_owned(), String::new()),
+            "w-same" => ("locals {}".to_owned(), String::new()),
             "w-planning" => (terraform::SIMPLE.to_owned(), hook("before_plan", &gate.wait_command())),
             _ => (terraform::SIMPLE.to_owned(), String::new()),
         };
@@ -53,7 +54,7 @@ async fn scene() -> World {
         .block("approval \"two\" {\nworkspaces = [\"w-approval\"]\ncount = 2\n}")
         .start();
     world.workspace("w-new").await;
-    for name in ["w-applied", "w-blocked", "w-destroyed", "w-drifted", "w-flagged", "w-hook", "w-same"] {
+    for name in ["w-applied", "w-blocked", "w-destroyed", "w-drifted", "w-flagged", "w-hook"] {
         world.auto_applies(name, "Applied").await;
     }
     std::fs::write(&outside, "after").unwrap();
