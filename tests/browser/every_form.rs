@@ -28,7 +28,7 @@ fn cli(world: &World, user: &str, arguments: &str) {
 /// A daemon in which every form appears, each often enough that the others leave one.
 async fn scene() -> (World, Gate) {
     let names = |prefix: &str, count| Vec::from_iter((0..count).map(|number| format!("{prefix}-{number}")));
-    let mut setup = Setup::new().server("max_concurrent_runs = 8");
+    let mut setup = Setup::new().server("max_concurrent_runs = 8").server("cancel_grace = \"1h\"");
     let (gate, outside) = (setup.gate("plan"), setup.shared("outside"));
     let plain =
         [names("waits", 8), names("policy", 4), names("ruled", 4), names("idle", 3), names("locked", 3)];
@@ -44,8 +44,10 @@ async fn scene() -> (World, Gate) {
     }
     std::fs::write(&outside, "before").unwrap();
     let drifting = format!("resource \"terraform_data\" \"thing\" {{\n  input = file({outside:?})\n}}");
+    for name in names("drifts", 3) {
+        setup = setup.workspace_with(&name, &drifting, |drifts| drifts.with("drift_detection {}"));
+    }
     let world = setup
-        .workspace_with("drifts", &drifting, |drifts| drifts.with("drift_detection {}"))
         .policy_set("rules", "policy-*", SOFT, DENY)
         .block("approval \"two\" {\nworkspaces = [\"ruled-*\"]\ncount = 2\n}")
         .start();
@@ -53,9 +55,9 @@ async fn scene() -> (World, Gate) {
     for size in ["small", "large"] {
         cli(&world, "operator", &format!("run start idle-* --auto-apply --follow --var size={size}"));
     }
-    world.auto_applies("drifts", "Applied").await;
+    cli(&world, "operator", "run start drifts-* --auto-apply --follow");
     std::fs::write(&outside, "after").unwrap();
-    world.cli("operator").args(["drift", "check", "drifts"]).output().unwrap();
+    world.cli("operator").args(["drift", "check", "drifts-*"]).output().unwrap();
     for (prefix, count, state) in [
         ("waits", 8, "Needs Confirmation"),
         ("ruled", 4, "Needs Confirmation"),
@@ -63,12 +65,11 @@ async fn scene() -> (World, Gate) {
         ("fails", 3, "Plan Errored"),
         ("stuck", 3, "Planning"),
     ] {
-        let mut runs = Vec::new();
+        cli(&world, "operator", &format!("run start {prefix}-*"));
         for name in names(prefix, count) {
-            runs.push(world.queue(&name).await);
-        }
-        for run in runs {
-            world.reaches(&run, state).await;
+            let is_there =
+                async || world.workspace(&name).await.current_run.filter(|run| run.state_name() == state);
+            wait_for(&format!("{name} is {state}"), is_there).await;
         }
     }
     cli(&world, "owner", "run confirm ruled-0 --yes");
@@ -143,7 +144,7 @@ async fn tries(world: &World, browser: &Browser, kind: &str, serial: usize, curs
     for step in ["location.reload()", "history.back()"] {
         browser.eval(&format!("window.isLeft = true; addEventListener('pagehide', () => {{ window.isLeft = false; }}); {step}")).await;
         arrives(browser).await;
-        assert_eq!(browser.count(".who").await, 1, "{step} shows no page");
+        assert_eq!(browser.count("main h1").await, 1, "{step} shows no page");
         assert_eq!(deeds(world, cursor).await, [""; 0], "{step} has repeated it");
     }
 }
