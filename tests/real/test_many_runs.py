@@ -125,7 +125,7 @@ def test_cancel_stops_an_apply_and_the_runs_behind_it(daemon, signalbox, scratch
     daemon.start()
     signalbox("run", "start", "*", "--auto-apply")
     nth_run(daemon, "first", 1).wait_until("the apply", (scratch / "started").exists)
-    assert "Cancel all runs" in page(daemon, f"changes/{daemon.json('change', 'show', 'latest')['id']}")
+    assert "Cancel 2 runs" in page(daemon, f"changes/{daemon.json('change', 'show', 'latest')['id']}")
 
     shown = signalbox("change", "cancel", "latest", "--yes")
 

@@ -351,11 +351,10 @@ def test_an_owner_revokes_and_suspends_in_the_web_ui(daemon):
     daemon.start()
     parents = [Token(daemon, "sam"), Token(daemon, "sam")]
     children = [Token(daemon, parent) for parent in parents]
-    shown = page(daemon, "people/sam")
 
-    for parent, attribute in zip(parents, (" action", "formaction"), strict=True):
-        [address] = re.findall(rf'{attribute}="([^"]*{parent.id}[^"]*)"', shown)
-        assert "<h1>sam</h1>" in page(daemon, address, form="")
+    for parent, button in zip(parents, ("&stolen=yes", ""), strict=True):
+        form = f"id={parent.id}&next=/app/acme/people/sam{button}"
+        assert "<h1>sam</h1>" in page(daemon, "/app/settings/tokens/revoke", form=form)
 
     assert [works(daemon, token) for token in parents + children] == [False, False, False, True]
     with pytest.raises(HTTPError, match="403"):

@@ -268,7 +268,8 @@ def test_a_plan_is_discarded_when_outputs_that_it_read_change(daemon, signalbox,
     pushed = run_of(daemon, "db", commit).expect("Needs Confirmation")
     daemon.apply("net", "--var", "cidr=10.2")
     replacement = nth_run(daemon, "db", 3).expect("Needs Confirmation")
-    assert f"Replaces {pushed.id}" in signalbox("run", "show", replacement.id)
+    assert daemon.json("run", "show", replacement.id)["origin"]["follows"] == pushed.id
+    assert f"Replaced by {replacement.id}" in signalbox("run", "show", pushed.id)
     replacement.confirm().expect("Applied")
     assert [run["status"] for run in runs(daemon, "db")] == ["discarded", "discarded", "applied"]
     assert daemon.outputs("db") == {"database": "10.2", "backup": 1}

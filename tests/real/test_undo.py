@@ -7,7 +7,7 @@ import pytest
 from harness.console import Console, suggested, suggested_override
 from harness.daemon import Run
 from harness.git import local_repository
-from harness.pages import page
+from harness.pages import hidden_fields, page
 from harness.util import wait_for, write_files
 from harness.workflow import SCHEDULE, connect, fire_schedules, nth_run, run_of, runs, watch
 
@@ -271,7 +271,8 @@ def test_an_undo_needs_permission_and_waits_for_a_freeze(daemon, signalbox):
     assert "Undo…" not in page(daemon, f"changes/{change}", "rita")
     assert "Undo…" in page(daemon, f"changes/{change}")
     signalbox("freeze", "start", "*", "--reason", "Incident 42")
-    assert "Undo: Run by owner" in page(daemon, f"changes/{change}/undo", form="")
+    shown = hidden_fields(page(daemon, f"changes/{change}/undo"), 'class="bar" method="post')
+    assert "Undo: Run by owner" in page(daemon, f"changes/{change}/undo", form=shown)
     undo = nth_run(daemon, "app", 3).expect("Needs Confirmation").confirm().waits_for("frozen")
     signalbox("freeze", "end")
     undo.ends("Applied")

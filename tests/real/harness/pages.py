@@ -28,6 +28,6 @@ def page(daemon: Daemon, path: str, user: str | None = None, form: str | None = 
 
 
 def hidden_fields(text: str, action: str) -> str:
-    """The encoded hidden fields of the form whose address ends in `action`. They say what the page showed."""
+    """The encoded hidden fields of the form whose tag ends in `action`. They say what the page showed."""
     form = text.split(f'{action}">', 1)[1].split("</form>")[0]
     return urlencode(re.findall(r'<input type="hidden" name="([^"]*)" value="([^"]*)"', form))
