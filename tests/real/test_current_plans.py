@@ -186,7 +186,7 @@ def test_a_merge_that_a_hotfix_displaced_is_applied_after_the_freeze(daemon, sig
 
     again = nth_run(daemon, "app", 4).waits_for("frozen")
 
-    assert "  Behind  " in signalbox("workspace", "list")
+    assert "app (behind)" in signalbox("workspace", "list")
     assert ">Behind</span>" in page(daemon, "workspaces")
     assert "Behind its branch" in page(daemon, "workspaces/app")
     signalbox("freeze", "end")

@@ -302,7 +302,7 @@ def fail_in_staging(team: Team) -> None:
     assert suggested(shown, "change retry")[2].startswith("chg-")
     team.await_status(MIGRATION, "staging-db", "failure", "The apply failed")
     team.await_status(MIGRATION, "prod-db", "pending", "an upstream run was not applied")
-    assert re.search(r"prod-db +Pending \(held\) .* Behind ", team.signalbox("workspace", "list"))
+    assert re.search(r"prod-db \(behind\) +Pending \(held\)", team.signalbox("workspace", "list"))
     assert "Pending (held)" in team.signalbox("run", "list", "prod-db")
 
 
