@@ -29,7 +29,7 @@ impl Address {
         if !source.starts_with("./") && !source.starts_with("../") {
             return GitAddress::parse(source).map(Self::Git);
         }
-        let path = Some(clean(source)).filter(|_| !source.contains(['\\', '$', '%']))?;
+        let path = (!source.contains(['\\', '$', '%'])).then(|| clean(source))?;
         Some(Self::Local(if path.starts_with("../") { path } else { format!("./{path}") }))
     }
 }

@@ -105,7 +105,7 @@ impl PullRequests<'_> {
                 // If git fails, the previous result must not stay green.
                 (record.merge, record.analyzed) = (Merge::Unknown, None);
                 let analysis = self.analyze(record, base, observed).await?;
-                record.analyzed = Some(key).filter(|_| analysis.merge != Merge::Unknown);
+                record.analyzed = (analysis.merge != Merge::Unknown).then_some(key);
                 Some(analysis)
             }
         };

@@ -91,7 +91,7 @@ fn part<'p>(page: &'p str, separator: &str, name: &str) -> Option<&'p str> {
 
 #[tokio::test]
 async fn every_interface_has_the_same_words() {
-    let world = scene().await;
+    let world = Box::pin(scene()).await;
     let visitor = Visitor::sign_in(&world, "owner").await;
     let page = async |path: &str| visitor.get(&format!("/app/acme{path}")).await.1;
     let line =

@@ -23,7 +23,8 @@ pub(super) fn changed(
     let current_pool = current.and_then(ExecutionMode::agent_pool);
     let without_agents = match (&body.execution_mode, &body.operations) {
         (Patch::Set(mode), _) if mode != "agent" => {
-            Some(execution_mode("execution-mode", mode)?).filter(|_| !inherits)
+            let mode = execution_mode("execution-mode", mode)?;
+            (!inherits).then_some(mode)
         }
         _ if inherits => None,
         (Patch::Keep | Patch::Clear, Patch::Set(false)) => Some(ExecutionMode::Local),

@@ -51,7 +51,7 @@ pub fn plans_to_confirm<'c>(
             _ if run.standing.is_confirmed => "it is confirmed already".to_owned(),
             _ if !run.can_confirm => {
                 let wait = run.waits_for.as_ref().map(|what| format!("; it waits for {what}"));
-                format!("you cannot confirm it ({}){}", &run.standing.label, wait.unwrap_or_default())
+                format!("you cannot confirm it ({}){}", run.standing.label, wait.unwrap_or_default())
             }
             Some(warning) => format!("{warning}; add --include {name}"),
             None if run.destructive => format!("it is destructive; add --include {name}"),

@@ -124,7 +124,7 @@ impl Stamp {
     /// One digest of all that shapes a plan, which excludes the values of credentials. `None` if a part is not known yet.
     pub(crate) fn summary(&self, key: &hmac::Key) -> Option<Digest> {
         let parts = self.0.iter().map(|((part, name), digest)| {
-            digest.map(|digest| (name, Some(digest).filter(|_| *part != Part::Credential)))
+            digest.map(|digest| (name, (*part != Part::Credential).then_some(digest)))
         });
         let all = Digest::of_json(&parts.collect::<Option<Vec<_>>>()?);
         Some(Digest::of(hmac::sign(key, all.as_bytes()).as_ref()))

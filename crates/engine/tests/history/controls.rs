@@ -100,7 +100,7 @@ impl World {
             for run in self.oracle.unfinished().filter(|run| run.has_waiting_plan() && now() < until) {
                 let ledger = &mut self.outside.lock().ledger;
                 let record = ledger.run(run.id);
-                record.thawed_at = Some(now()).filter(|_| !record.overridden.contains("holidays"));
+                record.thawed_at = (!record.overridden.contains("holidays")).then_some(now());
             }
             self.reload(|settings| settings.controls.frozen_until = None);
         }

@@ -418,7 +418,7 @@ mod tests {
         let mask = Mask::of(&secrets).unwrap();
         assert_eq!(mask.masked("any\ntext".to_owned()), "***\n****");
         assert!(mask.is_in("text"));
-        assert_eq!(mask.apply_to_plan(&mut [b'1']), Err(TooLarge));
+        assert_eq!(mask.apply_to_plan(&mut b"1".to_owned()), Err(TooLarge));
         assert_eq!(Mask::occurring(secrets, b"text"), Err(TooLarge));
     }
 

@@ -192,7 +192,7 @@ impl Session {
         for command in ["destroy", "apply"] {
             let is_kept = keeps_apply && command == "apply";
             if is_kept || hooked.contains(&command) {
-                apply = Some(from_scratch(command)?).filter(|_| is_kept);
+                apply = is_kept.then_some(from_scratch(command)?);
                 let own = |hook: &Hook| hook.command == command && hooked.contains(&command);
                 hooks.extend(self.recorder.take_hooks()?.into_iter().filter(own));
             }
