@@ -28,7 +28,7 @@ const showChoices = () => {
   }
   store("left-out", [...leftOut]);
   for (const words of all("[data-unscripted]")) words.hidden = true;
-  for (const toggle of all("[data-toggle]")) toggle.hidden = all("[data-choice]:not([data-remarked])", toggle.closest(".group")).length < 2;
+  for (const toggle of all("[data-toggle]")) toggle.hidden = all("[data-choice]:not([data-remarked])", toggle.closest(".group, .boxes")).length < 2;
   for (const part of all("[data-of]")) part.hidden = !document.getElementById(part.dataset.of)?.checked;
   for (const form of all("form:has([data-needs-selection])")) {
     const boxes = boxesOf(form);
@@ -50,7 +50,7 @@ addEventListener("click", (event) => {
   // The second click of a double click can land on a button of the next page.
   if (event.detail > 1 && event.target.closest("button")?.type === "submit") event.preventDefault();
   if (!event.target.matches("[data-toggle]")) return;
-  const boxes = all("[data-choice]", event.target.closest(".group"));
+  const boxes = all("[data-choice]", event.target.closest(".group, .boxes"));
   const selects = !boxes.some((box) => box.checked);
   choose(selects ? boxes.filter((box) => !("remarked" in box.dataset)) : boxes, selects);
 });

@@ -221,9 +221,10 @@ pub use vcs::{
     VcsRepoSettings,
 };
 pub use workspace::{
-    AutoApplyPause, BranchStatus, CommandSettings, SettingOverwrites, Workspace, WorkspaceActions,
-    WorkspaceAttributes, WorkspaceCounts, WorkspaceExtension, WorkspaceMeasures, WorkspacePermissions,
-    WorkspaceRelationships, WorkspaceSource,
+    CommandSettings, SettingOverwrites, Workspace, WorkspaceActions, WorkspaceAttributes, WorkspaceCounts,
+    WorkspaceExtension, WorkspaceMeasures, WorkspacePermissions, WorkspaceRelationships, WorkspaceSource,
 };
 pub use workspace_drift::WorkspaceDrift;
-pub use workspace_status::{StatusSummary, WorkspaceConditions, WorkspaceFlag, WorkspaceStatus};
+pub use workspace_status::{
+    AutoApplyPause, BranchStatus, StatusSummary, WorkspaceConditions, WorkspaceFlag, WorkspaceStatus,
+};

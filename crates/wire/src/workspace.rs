@@ -252,50 +252,6 @@ pub struct WorkspaceExtension {
     pub conditions: Option<Box<crate::WorkspaceConditions>>,
 }
 
-/// The newest flag of a workspace that would otherwise auto-apply.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub struct AutoApplyPause {
-    /// The workspace's ID.
-    pub workspace: String,
-    /// The user who raised it.
-    pub by: String,
-    /// When they did.
-    #[schemars(with = "DateTime")]
-    pub at: Timestamp,
-    /// The ID of that run, if it is known.
-    pub run: Option<String>,
-    /// The same in words.
-    pub message: String,
-}
-
-/// Whether a workspace has applied its branch or tag.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub struct BranchStatus {
-    /// The workspace's ID.
-    pub workspace: String,
-    /// The last commit that changes the workspace, if that is not applied.
-    pub behind: Option<String>,
-    /// The commit that is applied, unless an upload replaced it or it is unknown.
-    pub applied: Option<String>,
-}
-
-impl BranchStatus {
-    /// The status in words.
-    pub fn describe(&self) -> String {
-        match (&self.behind, &self.applied) {
-            (None, _) => "applied".to_owned(),
-            (Some(behind), None) => format!("behind: commit {behind:.10} is not applied"),
-            (Some(behind), Some(applied)) => {
-                format!(
-                    "behind: commit {behind:.10} is not applied, and the infrastructure has {applied:.10}"
-                )
-            }
-        }
-    }
-}
-
 /// The source of a workspace's Terraform configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", tag = "kind")]
