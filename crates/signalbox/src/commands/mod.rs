@@ -15,6 +15,7 @@ mod config_diff;
 mod discovery;
 #[cfg(daemon)]
 mod disk_usage;
+#[cfg(daemon)]
 mod doctor;
 #[cfg(daemon)]
 mod encryption;
