@@ -39,6 +39,7 @@ struct Inner {
     trackers: Trackers,
     diffs: DiffCache,
     followers: Followers,
+    watcher: watcher::Watcher,
     queue: ReadCache<(), OrgQueue>,
     runs: ReadCache<RunId, (Run, Workspace)>,
     histories: ReadCache<RunId, History>,
@@ -58,6 +59,7 @@ impl ApiState {
         };
         Ok(Self(Arc::new(Inner {
             admin: Admin::new(engine.clone()),
+            watcher: watcher::Watcher::new(&engine),
             engine,
             signing_key,
             shutdown,
@@ -93,7 +95,7 @@ impl ApiState {
     }
 
     pub(crate) fn watcher(&self) -> watcher::Watcher {
-        watcher::Watcher::new(&self.0.engine)
+        self.0.watcher.clone()
     }
 
     pub(crate) fn store(&self) -> &Records {

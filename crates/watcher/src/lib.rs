@@ -74,13 +74,15 @@ use crate::supervisor::Supervisor;
 pub struct Watcher {
     engine: Engine,
     context: WatcherPort,
+    /// Shared by its clones.
+    current_runs: std::sync::Arc<status::CurrentRuns>,
 }
 
 impl Watcher {
     /// Creates a handle for a running engine.
     #[expect(clippy::disallowed_methods, reason = "the port exists for this crate")]
     pub fn new(engine: &Engine) -> Self {
-        Self { engine: engine.clone(), context: WatcherPort::new(engine) }
+        Self { engine: engine.clone(), context: WatcherPort::new(engine), current_runs: Default::default() }
     }
 
     /// Starts the watcher's actors, which stop with the engine. Call it once for each engine.

@@ -1,6 +1,7 @@
 //! Loads the facts for [`lifecycle::status`], with a number of queries that grows by batches of workspaces.
 
 use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use engine::repositories::Flow;
 use lifecycle::State;
@@ -8,8 +9,8 @@ use lifecycle::id::WorkspaceId;
 use lifecycle::revision::Provenance;
 use lifecycle::status::{self, Facts, Finding, Status};
 use store::{
-    ExecutionMode, Operation, PageRequest, Run, RunFilter, Visibility, Workspace, WorkspaceFilter,
-    WorkspaceOrder,
+    ExecutionMode, Extent, Operation, PageRequest, Revision, Run, RunFilter, Visibility, Workspace,
+    WorkspaceFilter, WorkspaceOrder,
 };
 use watcher_rules::Cursor;
 
@@ -20,6 +21,30 @@ const PAGE_SIZE: u32 = 5000;
 const MAX_SEARCHED: u32 = 50;
 
 type AllFacts = HashMap<WorkspaceId, Facts>;
+
+/// What each workspace's current run adds to its status, because reading all those runs is most of the cost of a list.
+#[derive(Default)]
+pub(crate) struct CurrentRuns(Mutex<HashMap<WorkspaceId, CurrentRun>>);
+
+struct CurrentRun {
+    /// It holds until the workspace is written after this.
+    read_at: Revision,
+    is_busy: bool,
+    condition: Option<Finding>,
+}
+
+impl CurrentRuns {
+    fn lock(&self) -> MutexGuard<'_, HashMap<WorkspaceId, CurrentRun>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl CurrentRun {
+    fn add_to(&self, all: &mut AllFacts, workspace: WorkspaceId) {
+        all.entry(workspace).or_default().is_busy = self.is_busy;
+        add(all, workspace, self.condition.clone());
+    }
+}
 
 fn add(all: &mut AllFacts, workspace: WorkspaceId, condition: Option<Finding>) {
     all.entry(workspace).and_modify(|facts| facts.conditions.extend(condition));
@@ -118,10 +143,23 @@ impl Watcher {
         {
             add(all, run.workspace, Some(Finding::PartlyApplied(run.id)));
         }
-        for batch in ids.chunks(500) {
+        let read_at = store.revision();
+        let mut unknown = Vec::new();
+        for id in ids {
+            match self.current_runs.lock().get(id) {
+                Some(known) if store.is_unchanged(Extent::Workspace(*id), known.read_at) => {
+                    known.add_to(all, *id)
+                }
+                _ => unknown.push(*id),
+            }
+        }
+        for batch in unknown.chunks(500) {
             for (id, run) in store.current_runs(batch).await? {
-                all.entry(id).or_default().is_busy = !run.state.is_final();
-                add(all, id, condition_of(&self.last_of_whole(run).await?));
+                let is_busy = !run.state.is_final();
+                let current =
+                    CurrentRun { read_at, is_busy, condition: condition_of(&self.last_of_whole(run).await?) };
+                current.add_to(all, id);
+                self.current_runs.lock().insert(id, current);
             }
         }
         Ok(())

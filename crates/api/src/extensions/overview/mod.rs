@@ -14,7 +14,7 @@ use store::{PageRequest, Run, RunFilter, Workspace};
 use wire::{Overview, OverviewList};
 
 use self::groups::{Member, Parts};
-use crate::jsonapi::{Parameter, Result};
+use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::{AuthorizedRequest, InOrganization, Plain};
 use crate::reader::Reader;
 use crate::standing::{Detail, Examined};
@@ -35,20 +35,26 @@ pub(super) async fn show(
     let limit = request.query.number("limit")?.unwrap_or(DEFAULT_LIMIT).min(MAX_LIMIT);
     let store = reader.api.store();
     let visible = reader.user.visible(id);
-    let mut runs = store.non_final_runs().await?;
-    let statuses = reader.statuses(id).await?;
+    // With many waiting plans, finding the statuses takes about half as long as examining the runs, so it gets another core.
+    let statuses = async_util::spawn({
+        let reader = reader.clone();
+        async move { reader.statuses(id).await }
+    });
+    let open = store.non_final_runs().await?;
+    let of_open = workspaces_of(&reader, id, &open).await?;
+    let mut members = Box::pin(examine(&reader, &open, &of_open)).await?;
+    let statuses = statuses.await.map_err(|_| ApiError::internal())??;
     let is_failure = |finding: &&Finding| {
         matches!(finding, Finding::PlanFailed(_) | Finding::PartlyApplied(_) | Finding::HookFailed(_))
     };
     let failures =
         statuses.iter().flat_map(|(_, status)| &status.findings).filter(is_failure).filter_map(Finding::run);
-    runs.extend(store.runs_with(&Vec::from_iter(failures)).await?.into_values());
-    runs.extend(
+    let mut ended = Vec::from_iter(store.runs_with(&Vec::from_iter(failures)).await?.into_values());
+    ended.extend(
         recent_applies(&reader, RunFilter { visible: visible.clone(), ..RunFilter::default() }).await?,
     );
-    let mut workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
-    workspaces.retain(|_, workspace| workspace.organization == id);
-    let members = Box::pin(examine(&reader, &runs, &workspaces)).await?;
+    let of_ended = workspaces_of(&reader, id, &ended).await?;
+    members.extend(Box::pin(examine(&reader, &ended, &of_ended)).await?);
 
     let (slots_held, slots) = reader.api.engine().execution_slots();
     let Parts { for_you, in_progress, needs_attention, for_others, mut applied } = groups::of(&members);
@@ -66,6 +72,17 @@ pub(super) async fn show(
     };
     add_problems(&reader, id, &statuses, &mut overview.needs_attention, limit).await?;
     Ok(Plain(overview))
+}
+
+/// The readable workspaces of these runs in one organization.
+async fn workspaces_of(
+    reader: &Reader,
+    organization: OrganizationId,
+    runs: &[Run],
+) -> Result<HashMap<WorkspaceId, Workspace>> {
+    let mut workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
+    workspaces.retain(|_, workspace| workspace.organization == organization);
+    Ok(workspaces)
 }
 
 /// Describes the first `limit` groups, and counts them all.
