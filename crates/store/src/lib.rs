@@ -100,8 +100,8 @@ pub use record::{
     Slice, Source, SshKey, StampKey, StateBinding, StateStorage, StateUpload, StateVersion, StoredRelations,
     TagKind, TaskResult, TaskStageRecord, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token,
     Tracked, TrackedWrite, TriggeredBy, UnindexedChanges, Variable, VariableCategory, VariableSet,
-    VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waiver, Workspace, WorkspaceFilter,
-    WorkspaceOrder, WorkspaceTask, change_id,
+    VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waived, Waiver, Workspace,
+    WorkspaceFilter, WorkspaceOrder, WorkspaceTask, change_id,
 };
 pub use record::{
     AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor, Module, ModuleVersion, Resources,

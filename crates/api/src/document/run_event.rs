@@ -65,8 +65,8 @@ pub(crate) fn timeline(
 
 /// Converts a standalone comment, or the record of a decision that changed no state, to a timeline entry.
 pub(crate) fn from_comment(comment: &Object<Comment>, run: RunId) -> TimelineEntry {
-    let Comment { by, body, kind, waiver } = &comment.data;
-    let action = match kind.or(waiver.map(|_| NoteKind::Override)) {
+    let Comment { by, body, kind } = &comment.data;
+    let action = match kind {
         None => RunEventAttributes::COMMENTED,
         Some(NoteKind::Approval) => RunEventAttributes::APPROVED,
         Some(NoteKind::Withdrawal) => RunEventAttributes::WITHDRAWN,

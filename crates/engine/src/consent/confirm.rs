@@ -94,7 +94,7 @@ impl Engine {
         text: Option<&str>,
     ) -> Object<Comment> {
         let body = text.map_or_else(|| format!("{action}."), |text| format!("{action}: {text}"));
-        let comment = Comment { by: caller.name(), body, waiver: None, kind };
+        let comment = Comment { by: caller.name(), body, kind };
         Object::new(workspace.organization, run.id, None, comment, self.now())
     }
 }

@@ -7,7 +7,7 @@ use lifecycle::id::RunId;
 use lifecycle::obstacle::Obstacle;
 use lifecycle::unapplied_plan::{Confirmed, Effect, UnappliedPlan, Unconfirmable};
 use lifecycle::{Event, State, step};
-use store::{Actor, Intent, NoteKind, RecordError, Run, RunUpdate, RunWrite, Waiver};
+use store::{Actor, Intent, NoteKind, RecordError, Run, RunUpdate, RunWrite, Waived, Waiver};
 
 use super::confirm::{comment_on_confirmation, refuse_outdated};
 use super::overrides::Obstructed;
@@ -102,34 +102,36 @@ impl Engine {
     ) -> Result<Vec<RunWrite>, Refusal> {
         let Obstructed { caller, run, workspace, .. } = *subject;
         let text = request.reason.or(request.comment);
-        let noted = |action, waiver| {
-            let mut note = self.note(caller, run, workspace, Some(NoteKind::Override), action, text);
-            note.data.waiver = waiver;
+        let noted = |action| {
+            let note = self.note(caller, run, workspace, Some(NoteKind::Override), action, text);
             RunWrite::of_record(run, Vec::new(), vec![note])
+        };
+        let waived = |waiver, action| {
+            [
+                noted(action),
+                RunWrite::Waive(waiver, Waived { run: run.id, by: caller.name(), at: self.now() }),
+            ]
         };
         let mut state = run.state;
         let mut writes = Vec::new();
         for obstacle in lifted {
             match obstacle {
                 Obstacle::Order if run.facts.destroy || run.options.undoes.is_some() => {
-                    writes
-                        .push(noted("Released the run from its downstream workspaces", Some(Waiver::Order)));
+                    writes.extend(waived(Waiver::Order, "Released the run from its downstream workspaces"));
                 }
                 Obstacle::Order => {
-                    writes.push(noted("Released the run from its upstream workspaces", Some(Waiver::Order)));
+                    writes.extend(waived(Waiver::Order, "Released the run from its upstream workspaces"));
                 }
                 Obstacle::Queue => {
                     writes.extend(self.displacements(subject, lifted, text).await?);
-                    writes.extend(
-                        request.reason.map(|_| noted("Moved the run ahead of the earlier ones", None)),
-                    );
+                    writes.extend(request.reason.map(|_| noted("Moved the run ahead of the earlier ones")));
                 }
                 Obstacle::Failure => {
-                    writes.push(noted("Waived the failed plan for the pull request", Some(Waiver::Failure)));
+                    writes.extend(waived(Waiver::Failure, "Waived the failed plan for the pull request"));
                 }
                 Obstacle::Policies if run.state == State::PolicySoftFailed && subject.has(*obstacle) => {
                     let action = "Overrode the failed policies for the pull request";
-                    writes.push(noted(action, Some(Waiver::Policies)));
+                    writes.extend(waived(Waiver::Policies, action));
                 }
                 Obstacle::Policies => {
                     state = step(run.state, run.facts, Event::Override)?.to;

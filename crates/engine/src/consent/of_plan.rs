@@ -9,8 +9,8 @@ use lifecycle::id::ConfigurationVersionId;
 use review::{Fingerprint, Json};
 use serde::Deserialize;
 use store::{
-    Actor, Comment, ConfigurationVersion, Digest, JournalEntry, NoteKind, Object, PageRequest, PlanSummary,
-    Run, RunFilter, Workspace,
+    Actor, Comment, ConfigurationVersion, Digest, JournalEntry, NoteKind, Object, ObjectFilter, PageRequest,
+    PlanSummary, Run, RunFilter, Workspace,
 };
 
 use super::authors::{self, Code};
@@ -81,7 +81,7 @@ pub(crate) async fn approvals_of(
             earlier.id,
             text::listed(&names, "and")
         );
-        let comment = Comment { by: DAEMON.to_owned(), body, waiver: None, kind: None };
+        let comment = Comment { by: DAEMON.to_owned(), body, kind: None };
         Object::new(workspace.organization, run.id, None, comment, context.now())
     });
     Ok((approvals, note))
@@ -169,7 +169,7 @@ pub(super) async fn successor(context: &Context, run: &Run) -> Result<Option<Run
 
 /// The record of a final run cannot change, so only its timeline has these withdrawals.
 async fn withdrawn_after_end(context: &Context, run: &Run) -> Result<Vec<String>, store::Error> {
-    let mut notes = context.store.comments_of(&[run.id]).await?;
+    let mut notes = context.store.all_matching::<Comment>(&ObjectFilter::within(run.id)).await?;
     notes.retain(|note| {
         note.data.kind == Some(NoteKind::Withdrawal) && note.created_at >= run.state_changed_at
     });

@@ -1,4 +1,4 @@
-//! Reads the overrides that outlast a plan, or precede it. Each is stored with its entry in the run's timeline.
+//! Reads the overrides that outlast a plan, or precede it.
 
 use lifecycle::{Stage, State};
 use store::{Run, Waiver};

@@ -8,7 +8,7 @@ use lifecycle::access::Action;
 use lifecycle::approvals::Approvals;
 use lifecycle::id::RunId;
 use lifecycle::{PolicyOutcome, State};
-use store::{Comment, Object, Run, Waiver, Workspace};
+use store::{Run, Waived, Waiver, Workspace};
 
 use crate::context::Context;
 
@@ -19,18 +19,16 @@ impl Context {
         runs: &[RunId],
         waiver: Waiver,
     ) -> Result<HashMap<RunId, Timestamp>, store::Error> {
-        let mut notes = self.store.comments_of(runs).await?;
-        notes.retain(|note| note.data.waiver == Some(waiver) && self.still_counts(note));
-        notes.sort_by_key(|note| note.created_at);
-        Ok(notes.iter().filter_map(|note| Some((note.parent.parse().ok()?, note.created_at))).collect())
+        let all = self.store.waivers(waiver, runs).await?;
+        Ok(all.iter().filter(|one| self.still_counts(one)).map(|one| (one.run, one.at)).collect())
     }
 
     pub(crate) async fn has_waiver(&self, run: RunId, waiver: Waiver) -> Result<bool, store::Error> {
         Ok(!self.waived(&[run], waiver).await?.is_empty())
     }
 
-    fn still_counts(&self, note: &Object<Comment>) -> bool {
-        !self.authorizer().was_distrusted_since(&note.data.by, note.created_at)
+    fn still_counts(&self, waived: &Waived) -> bool {
+        !self.authorizer().was_distrusted_since(&waived.by, waived.at)
     }
 
     /// Removes the overrides of users who could no longer give them. A suspension has removed its user's from the record.
@@ -71,9 +69,8 @@ impl Context {
         if !authorizer.was_anyone_distrusted_since(run.created_at) {
             return Ok(None);
         }
-        let mut notes = self.store.comments_of(&[run.id]).await?;
-        notes.retain(|note| note.data.waiver == Some(Waiver::Order));
-        let is_covered = notes.iter().any(|note| self.still_counts(note));
-        Ok(notes.pop().filter(|_| !is_covered).map(|note| note.data.by))
+        let mut all = self.store.waivers(Waiver::Order, &[run.id]).await?;
+        let is_covered = all.iter().any(|one| self.still_counts(one));
+        Ok(all.pop().filter(|_| !is_covered).map(|one| one.by))
     }
 }

@@ -13,9 +13,6 @@ pub struct Comment {
     pub by: String,
     /// The comment's text.
     pub body: String,
-    /// Set if it records a decision that does not change the run's state.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub waiver: Option<Waiver>,
     /// Set if it records a decision about the run's plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<NoteKind>,
@@ -29,20 +26,8 @@ pub enum NoteKind {
     Approval,
     /// The withdrawal of a confirmation.
     Withdrawal,
-    /// An override of freezes or rules.
+    /// An override of anything that held the run, or its pull request.
     Override,
-}
-
-/// A requirement that a user has lifted for one run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Waiver {
-    /// The run does not wait for other workspaces.
-    Order,
-    /// Its soft-mandatory policy failures do not block its pull request.
-    Policies,
-    /// Its failed plan does not block its pull request.
-    Failure,
 }
 
 impl ObjectData for Comment {

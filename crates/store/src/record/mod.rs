@@ -39,6 +39,7 @@ mod token;
 mod tracked;
 mod variable;
 mod vcs;
+mod waiver;
 mod workspace;
 
 pub use self::vcs::{
@@ -49,7 +50,7 @@ pub use agent::{Agent, AgentDescription, JobRecord, JobUpdate};
 pub use agent_pool::AgentPool;
 pub use audit::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor};
 pub use change::{ChangeOutline, change_id};
-pub use comment::{Comment, NoteKind, Waiver};
+pub use comment::{Comment, NoteKind};
 pub use configuration::{
     Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus, ConfigurationVersion,
     NewConfigurationVersion, Verdict,
@@ -96,6 +97,7 @@ pub use tracked::{Tracked, TrackedWrite};
 pub use variable::{
     AppliedSet, SALT, Variable, VariableCategory, VariableSet, VariableSetScope, VariableValue,
 };
+pub use waiver::{Waived, Waiver};
 pub use workspace::{
     NamePattern, NewWorkspace, Origin, StateStorage, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
 };

@@ -9,7 +9,7 @@ use lifecycle::{Event, Facts, Stage, State, approvals};
 
 use super::run::{Run, RunOptions};
 use super::run_results::{PlanSummary, PolicyCheckRecord};
-use super::{Actor, AuditEvent, Comment, Object, TrackedWrite};
+use super::{Actor, AuditEvent, Comment, Object, TrackedWrite, Waived, Waiver};
 use crate::{ConsentRevision, Digest};
 
 /// A run to be queued.
@@ -77,6 +77,8 @@ pub enum RunWrite {
         /// Entries for the run's timeline.
         notes: Vec<Object<Comment>>,
     },
+    /// Lifts a requirement for a run.
+    Waive(Waiver, Waived),
     /// Queues a run, and writes its progress records.
     Create(Box<NewRun>, Vec<TrackedWrite>),
     /// Records that a user has said no to the change of a run that cannot be stopped, or has ended.
@@ -100,7 +102,7 @@ impl RunWrite {
         match self {
             Self::Event { happened, .. } => Some(happened.event),
             Self::Audited(_, write) => write.event(),
-            Self::Record { .. } | Self::Create(..) | Self::Refusal { .. } => None,
+            Self::Record { .. } | Self::Waive(..) | Self::Create(..) | Self::Refusal { .. } => None,
         }
     }
 

@@ -7,7 +7,7 @@ use crate::Error;
 use crate::db::{Db, Row, Statement, Value, query};
 
 /// The tables to copy, in foreign key order.
-const TABLES: [&str; 27] = [
+const TABLES: [&str; 28] = [
     "workspaces",
     "objects",
     "workspace_access",
@@ -35,6 +35,7 @@ const TABLES: [&str; 27] = [
     "resource_changes",
     "upgrades_due",
     "flags",
+    "waivers",
 ];
 
 /// The tables with an auto-incrementing `seq`.

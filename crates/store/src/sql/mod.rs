@@ -39,6 +39,7 @@ mod team_access;
 mod tokens;
 pub(crate) mod tracked;
 mod visibility;
+pub(crate) mod waivers;
 pub(crate) mod workspace_lists;
 pub(crate) mod workspaces;
 

@@ -16,7 +16,7 @@ use crate::record::{
 };
 
 /// The columns that hold just a principal's name. [`relabel`] also rewrites the names inside JSON.
-const NAME_COLUMNS: [(&str, &str); 10] = [
+const NAME_COLUMNS: [(&str, &str); 11] = [
     ("runs", "created_by"),
     ("runs", "confirmed_by"),
     ("journal", "by_user"),
@@ -26,6 +26,7 @@ const NAME_COLUMNS: [(&str, &str); 10] = [
     ("state_uploads", "created_by"),
     ("workspaces", "locked_by"),
     ("flags", "by_user"),
+    ("waivers", "by_user"),
     ("tokens", "created_by"),
 ];
 

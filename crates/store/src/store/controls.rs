@@ -1,4 +1,4 @@
-//! Stores the confirmations of plans, and the freezes that users start.
+//! Stores the confirmations of plans, the waivers of runs, and the freezes that users start.
 
 use lifecycle::controls::{Controls, Freeze};
 use lifecycle::id::{OrganizationId, RunId};
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Change, Records, Store};
 use crate::db::Db;
-use crate::record::{Comment, Object, Run, RunEvent, Tracked};
+use crate::record::{Comment, Object, Run, RunEvent, Tracked, Waived, Waiver};
 use crate::writer::Tx;
 use crate::{Error, RecordError, sql};
 
@@ -54,6 +54,14 @@ pub(super) async fn with_freezes(db: &mut Db, run: &Run, happened: &RunEvent) ->
 }
 
 impl Records {
+    /// Returns each time that a user has lifted this requirement for one of the runs, oldest first.
+    pub async fn waivers(&self, waiver: Waiver, runs: &[RunId]) -> Result<Vec<Waived>, Error> {
+        if runs.is_empty() {
+            return Ok(Vec::new());
+        }
+        sql::waivers::of(&mut self.reader().await?, waiver, runs).await
+    }
+
     /// The freezes that users have started, including any that have expired.
     pub async fn freezes(&self) -> Result<Vec<Freeze>, Error> {
         freezes(&mut self.reader().await?).await
@@ -97,6 +105,15 @@ pub(super) async fn change_record(
     }
     tx.invalidate_only(run.workspace);
     tx.changed(Change::Run { workspace: run.workspace, run: id });
+    Ok(run)
+}
+
+/// Makes a [`RunWrite::Waive`](crate::RunWrite::Waive).
+pub(super) async fn waive(tx: &mut Tx, waiver: Waiver, waived: &Waived) -> Result<Run, Error> {
+    let run = sql::runs::by_id(tx.sql(), waived.run).await?;
+    sql::waivers::insert(tx.sql(), waiver, waived).await?;
+    tx.invalidate_only(run.workspace);
+    tx.changed(Change::Run { workspace: run.workspace, run: run.id });
     Ok(run)
 }
 

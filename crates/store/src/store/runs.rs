@@ -13,8 +13,8 @@ use lifecycle::{Event, Rule, Stage, State, queue};
 use super::{Change, Records, Store, controls, flags, gate, rollout};
 use crate::consent_inputs::Lapses;
 use crate::record::{
-    Actor, ChosenPool, Comment, JournalEntry, Launch, NewRun, Object, ObjectFilter, Page, PageRequest, Run,
-    RunEvent, RunFilter, RunUpdate, RunWrite, Slice, TrackedWrite,
+    Actor, ChosenPool, JournalEntry, Launch, NewRun, Page, PageRequest, Run, RunEvent, RunFilter, RunUpdate,
+    RunWrite, Slice, TrackedWrite,
 };
 use crate::writer::{Job, Tx};
 use crate::{Error, RecordError, audit_scope, sql, transition};
@@ -174,6 +174,7 @@ fn make(tx: &mut Tx, write: RunWrite) -> Job<'_, Result<Run, RecordError>> {
             RunWrite::Record { run, decided_in, changes, notes } => {
                 controls::change_record(tx, run, decided_in, &changes, &notes).await?
             }
+            RunWrite::Waive(waiver, waived) => controls::waive(tx, waiver, &waived).await?,
             RunWrite::Create(new, progress) => create(tx, *new, progress).await?,
             RunWrite::Refusal { run, intent, by, at } => flags::refuse(tx, run, intent, &by, at).await?,
             RunWrite::Audited(event, write) => {
@@ -334,16 +335,6 @@ impl Records {
             Err(Error::NotFound(_)) => Ok(false),
             Err(error) => Err(error),
         }
-    }
-
-    /// The comments and notes in the timelines of these runs.
-    pub async fn comments_of(&self, runs: &[RunId]) -> Result<Vec<Object<Comment>>, Error> {
-        let mut found = Vec::new();
-        for batch in runs.chunks(500) {
-            let parents = Some(batch.iter().map(ToString::to_string).collect());
-            found.extend(self.all_matching(&ObjectFilter { parents, ..ObjectFilter::default() }).await?);
-        }
-        Ok(found)
     }
 
     /// Returns all unfinished runs in queue order, skipping damaged ones.

@@ -8,6 +8,7 @@ mod plan_hazards;
 mod run_facts;
 mod run_plans;
 mod trigger_messages;
+mod waivers;
 
 use serde_json::Value;
 
@@ -30,11 +31,18 @@ pub enum UpgradeStep {
     PlanHazards = 5,
     /// Cuts the name of the upstream workspace from the message of a triggered run.
     TriggerMessages = 6,
+    /// Moves each waiver out of its comment.
+    Waivers = 7,
 }
 
 /// Until these are done, runs may be unreadable.
-pub(crate) const OF_ROWS: [UpgradeStep; 4] =
-    [UpgradeStep::RunFacts, UpgradeStep::RunPlans, UpgradeStep::PlanHazards, UpgradeStep::TriggerMessages];
+pub(crate) const OF_ROWS: [UpgradeStep; 5] = [
+    UpgradeStep::RunFacts,
+    UpgradeStep::RunPlans,
+    UpgradeStep::PlanHazards,
+    UpgradeStep::TriggerMessages,
+    UpgradeStep::Waivers,
+];
 
 /// How many rows one statement examines, because PostgreSQL must answer in time even if none of them matches.
 const BATCH: usize = 500;
@@ -74,6 +82,10 @@ pub(crate) async fn convert_rows(db: &mut Db) -> Result<(), Error> {
     if is_due(db, UpgradeStep::TriggerMessages).await? {
         trigger_messages::shorten(db).await?;
         finish(db, UpgradeStep::TriggerMessages).await?;
+    }
+    if is_due(db, UpgradeStep::Waivers).await? {
+        waivers::separate(db).await?;
+        finish(db, UpgradeStep::Waivers).await?;
     }
     permit_rewrites(db, false).await
 }

@@ -3,7 +3,7 @@
 use encryption::Keyring;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions as _, Executor as _, SqliteConnection};
-use store::{Storage, Store, UpgradeStep};
+use store::{Comment, NoteKind, ObjectFilter, Storage, Store, UpgradeStep, Waived, Waiver};
 
 use super::DATABASE;
 use super::fixture::populated;
@@ -71,4 +71,37 @@ async fn message_of_a_triggered_run_loses_the_upstream_name() {
         messages,
         ["Triggered by the apply of a colleague in dev", "Triggered by the apply of run-0123456789abcdef"]
     );
+}
+
+#[tokio::test]
+async fn waiver_leaves_its_comment_and_still_counts() {
+    let dir = tempfile::tempdir().unwrap();
+    populated(dir.path(), &Keyring::default()).await.close().await;
+    let mut db = SqliteConnectOptions::new().filename(dir.path().join(DATABASE)).connect().await.unwrap();
+    let run: String = sqlx::query_scalar("SELECT min(id) FROM runs").fetch_one(&mut db).await.unwrap();
+    let insert = "INSERT INTO objects (id, kind, organization, parent, data, created_at, updated_at)
+        SELECT ?, kind, organization, ?, ?, created_at, updated_at FROM objects WHERE kind = 'comment-' LIMIT 1";
+    for data in [
+        r#"{"by":"a","body":"Released the run: \u0000","waiver":"order"}"#,
+        r#"{"by":"b","body":"Waived the failed plan.","waiver":"failure","kind":"override"}"#,
+        r#"{"by":"c","body":"\",\"waiver\":\"policies"}"#,
+        r#"{"by":"waiver","body":"policies"}"#,
+    ] {
+        let id = lifecycle::id::CommentId::generate().to_string();
+        sqlx::query(insert).bind(id).bind(&run).bind(data).execute(&mut db).await.unwrap();
+    }
+    db.execute("INSERT INTO upgrades_due VALUES (7)").await.unwrap();
+
+    let store = Store::open(dir.path()).await.unwrap();
+
+    let run = run.parse().unwrap();
+    let mut comments = store.all_matching::<Comment>(&ObjectFilter::within(run)).await.unwrap();
+    comments.sort_by_key(|comment| comment.data.by.clone());
+    let kinds = Vec::from_iter(comments.iter().map(|comment| comment.data.kind));
+    assert_eq!(kinds, [Some(NoteKind::Override), Some(NoteKind::Override), None, None]);
+    assert_eq!(comments[0].data.body, "Released the run: \0");
+    let waived = |by: &str| Waived { run, by: by.to_owned(), at: comments[0].created_at };
+    assert_eq!(store.waivers(Waiver::Order, &[run]).await.unwrap(), [waived("a")]);
+    assert_eq!(store.waivers(Waiver::Failure, &[run]).await.unwrap(), [waived("b")]);
+    assert_eq!(store.waivers(Waiver::Policies, &[run]).await.unwrap(), []);
 }

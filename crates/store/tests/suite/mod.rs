@@ -101,6 +101,7 @@ macro_rules! conformance_of {
             retention:
                 expiry_deletes_records_and_frees_blobs
                 expiry_retains_what_later_runs_read
+                waivers_last_as_long_as_their_run
                 active_runs_and_current_state_never_expire
                 only_soft_deleted_data_is_restorable
                 parts_are_kept_as_long_as_a_list_names_them

@@ -7,7 +7,8 @@ use lifecycle::retention::{Retention, RetentionLimit};
 use lifecycle::{Backing, BackingChange, Event, Facts};
 use store::{
     ConfigurationPurpose, ConfigurationResult, Digest, Error, NewConfigurationVersion, NewRun,
-    NewStateVersion, PageRequest, Run, RunFilter, RunUpdate, StateMeta, Store, Workspace,
+    NewStateVersion, PageRequest, Run, RunFilter, RunUpdate, RunWrite, StateMeta, Store, Waived, Waiver,
+    Workspace,
 };
 
 use super::{TO_CONFIRMATION, at, event, new_run, queued, record, through, workspace};
@@ -247,4 +248,23 @@ pub(crate) async fn expiry_retains_what_later_runs_read(store: Store) {
     let expired = store.expire(network.id, retain_newest(1, 1), in_use, at(60 * DAY)).await.unwrap();
     assert_eq!([reviewed.id, old.id, baseline.id].map(|id| expired.runs.contains(&id)), [false, true, false]);
     assert_eq!(store.last_applied_run(network.id).await.unwrap(), Some(baseline));
+}
+
+pub(crate) async fn waivers_last_as_long_as_their_run(store: Store) {
+    let network = workspace(&store, "network").await;
+    let runs = [ended_on(&store, &network, 0).await.0.id, ended_on(&store, &network, 1).await.0.id];
+    let waived = |run, by: &str, second| Waived { run, by: by.to_owned(), at: at(second) };
+    let writes = vec![
+        RunWrite::Waive(Waiver::Order, waived(runs[1], "later", 2)),
+        RunWrite::Waive(Waiver::Order, waived(runs[0], "earlier", 1)),
+        RunWrite::Waive(Waiver::Failure, waived(runs[1], "other", 0)),
+    ];
+    store.record_together(writes).await.unwrap();
+    let found = store.waivers(Waiver::Order, &runs).await.unwrap();
+    assert_eq!(found, [waived(runs[0], "earlier", 1), waived(runs[1], "later", 2)]);
+    assert_eq!(store.waivers(Waiver::Policies, &runs).await.unwrap(), []);
+
+    store.expire(network.id, retain_newest(1, 1), Default::default(), at(60 * DAY)).await.unwrap();
+
+    assert_eq!(store.waivers(Waiver::Order, &runs).await.unwrap(), [waived(runs[1], "later", 2)]);
 }
