@@ -18,6 +18,9 @@ pub enum Command {
 
 use Command::{Apply, Init, Plan};
 
+/// An option of `apply` that every engine which knows it gets anyway, and that the others refuse. It is allowed, and dropped.
+pub const SUPPRESS_FORGET_ERRORS: &str = "-suppress-forget-errors";
+
 /// Whether [`parse`] handles this variable.
 pub fn is_options_variable(name: &str) -> bool {
     name.starts_with("TF_CLI_ARGS") || name == "TFE_PARALLELISM"
@@ -56,7 +59,9 @@ pub fn parse(name: &str, value: &str) -> Result<Vec<(Command, String)>, InvalidO
                 fix: "move the option to TF_CLI_ARGS",
             });
         }
-        arguments.extend(targets.into_iter().map(|command| (*command, argument.clone())));
+        if argument != SUPPRESS_FORGET_ERRORS {
+            arguments.extend(targets.into_iter().map(|command| (*command, argument.clone())));
+        }
     }
     Ok(arguments)
 }
@@ -82,6 +87,7 @@ fn option<'a>(
         ("no-color", "true") => ("-no-color".to_owned(), &[Init, Plan, Apply]),
         ("input", "false") => ("-input=false".to_owned(), &[Init, Plan, Apply]),
         ("compact-warnings", "true") => ("-compact-warnings".to_owned(), &[Plan, Apply]),
+        ("suppress-forget-errors", "true") => (SUPPRESS_FORGET_ERRORS.to_owned(), &[Apply]),
         ("upgrade" | "reconfigure", "true") => (format!("-{name}"), &[Init]),
         ("lockfile", "readonly") => ("-lockfile=readonly".to_owned(), &[Init]),
         _ => {
@@ -122,7 +128,7 @@ mod tests {
     #[test]
     fn safe_options_reach_commands_that_accept_them() {
         let both = [(Plan, "-parallelism=3"), (Apply, "-parallelism=3")];
-        let table: [(_, _, &[_]); 6] = [
+        let table: [(_, _, &[_]); 7] = [
             ("TF_CLI_ARGS", "--parallelism 3", &both),
             ("TFE_PARALLELISM", "3", &both),
             (
@@ -132,6 +138,7 @@ mod tests {
             ),
             ("TF_CLI_ARGS_init", "-upgrade=true", &[(Init, "-upgrade")]),
             ("TF_CLI_ARGS_apply", " ", &[]),
+            ("TF_CLI_ARGS_apply", "-suppress-forget-errors -no-color", &[(Apply, "-no-color")]),
             ("AWS_REGION", "-destroy", &[]),
         ];
         for (name, value, expected) in table {

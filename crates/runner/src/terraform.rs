@@ -54,16 +54,6 @@ pub struct Terraform {
 }
 
 impl Terraform {
-    /// Whether module sources can use variables, so that `init` and later commands need their values. True since
-    /// Terraform 1.15 and OpenTofu 1.8.
-    pub fn needs_variables_early(&self) -> bool {
-        let since = match self.engine {
-            Engine::Terraform => (1, 15),
-            Engine::Tofu => (1, 8),
-        };
-        self.version.as_deref().is_some_and(|version| is_at_least(version, since))
-    }
-
     /// Returns the engine's configuration dialect. OpenTofu reads `.tofu` files since 1.8.
     pub fn dialect(&self) -> Dialect {
         let is_recent = self.version.as_deref().is_none_or(|version| is_at_least(version, (1, 8)));

@@ -4,16 +4,16 @@ use std::path::Path;
 
 use executor::{Stdout, Step};
 use lifecycle::StageError;
-use lifecycle::cli_args::{self, Command};
+use lifecycle::cli_args::{self, Command, SUPPRESS_FORGET_ERRORS};
 use lifecycle::option_kinds::duration_text;
 use lifecycle::state_edit::StateEdit;
-use versions::Engine;
 
+use super::subcommand::{Subcommand, fails_after_forgetting};
 use crate::job::{Plan, Setup};
 use crate::run_dir::RunDir;
 use crate::run_files::write_private_text;
 use crate::stage_settings::{Options, StageSettings};
-use crate::steps::{APPLY, GET, INIT, PLAN, PULL, SHOW};
+use crate::steps::INIT;
 use crate::terraform::is_at_least;
 
 /// Turns the workspace's settings into arguments. Backend values go into a file, because command lines are public.
@@ -57,8 +57,15 @@ pub(super) struct Commands<'a> {
 }
 
 impl Commands<'_> {
-    /// The step `terraform SUBCOMMAND`, with these options.
-    fn command(&self, name: &str, options: &[&str], variables: bool) -> Step {
+    /// The step `terraform SUBCOMMAND`, with these options, and the variables if it accepts them.
+    fn command(&self, subcommand: Subcommand, options: &[&str]) -> Step {
+        let terraform = self.stages.terraform();
+        let variables = subcommand.takes_variables(terraform.engine, &terraform.version.unwrap_or_default());
+        self.step(subcommand, options, variables)
+    }
+
+    fn step(&self, subcommand: Subcommand, options: &[&str], variables: bool) -> Step {
+        let name = subcommand.step_name();
         let arguments = name.split(' ').skip(1).chain(options.iter().copied());
         let mut step = Step::new(name, self.stages.terraform().program).arguments(arguments);
         step.working_dir = Some(self.stages.root.clone());
@@ -75,27 +82,17 @@ impl Commands<'_> {
         step
     }
 
-    /// Whether commands that load modules need variables.
-    fn early_variables(&self) -> bool {
-        self.stages.terraform().needs_variables_early()
-    }
-
-    /// Whether commands that only load the backend need variables.
-    fn backend_variables(&self) -> bool {
-        self.early_variables() && self.stages.terraform().engine == Engine::Tofu
-    }
-
     /// Installs modules, so that their providers are known before `init`.
     pub(super) fn get(&self) -> Step {
         // `init -upgrade` would replace uploaded modules, and with them the providers that they need.
         let upgrades = Options::for_provider_cache(&self.stages.options.init).upgrades;
-        let mut step = self.command(GET, upgrades.then_some("-update").as_slice(), self.early_variables());
+        let mut step = self.command(Subcommand::Get, upgrades.then_some("-update").as_slice());
         step.skip_if_exists = Some(self.run_dir.no_modules_marker());
         step
     }
 
     pub(super) fn init(&self) -> Step {
-        let mut step = self.command(INIT, &["-input=false"], self.early_variables());
+        let mut step = self.command(Subcommand::Init, &["-input=false"]);
         step.arguments.extend_from_slice(&self.stages.options.init);
         step
     }
@@ -106,9 +103,9 @@ impl Commands<'_> {
         let init = Step { name: format!("{INIT} (default workspace)"), ..init };
         let mut create =
             if self.stages.terraform().version.is_none_or(|version| is_at_least(&version, (1, 4))) {
-                self.command("terraform workspace select", &["-or-create"], self.backend_variables())
+                self.command(Subcommand::WorkspaceSelect, &["-or-create"])
             } else {
-                self.command("terraform workspace new", &[], false)
+                self.command(Subcommand::WorkspaceNew, &[])
             };
         create.arguments.push(name.to_owned());
         [init, create].map(|step| Step {
@@ -123,12 +120,12 @@ impl Commands<'_> {
         let Self { run_dir, stages } = self;
         let mut steps = Vec::new();
         if let Some(lock) = &job.force_unlock {
-            let mut unlock = self.command("terraform force-unlock", &["-force"], self.backend_variables());
+            let mut unlock = self.command(Subcommand::ForceUnlock, &["-force"]);
             unlock.arguments.push(lock.clone());
             steps.push(unlock);
         }
         let out = format!("-out={}", run_dir.plan().display());
-        let mut plan = self.command(PLAN, &["-input=false", "-detailed-exitcode", &out], true);
+        let mut plan = self.command(Subcommand::Plan, &["-input=false", "-detailed-exitcode", &out]);
         plan.arguments.extend(stages.options.plan.iter().cloned().chain(job.arguments.clone()));
         if job.generate_configuration {
             plan.arguments.push(format!("-generate-config-out={}", run_dir.generated().display()));
@@ -137,13 +134,13 @@ impl Commands<'_> {
         plan.must_write = vec![run_dir.plan()];
         plan.exclusive = Some(run_dir.slot_lock());
 
-        let mut show = self.command(SHOW, &["-json"], self.early_variables());
+        let mut show = self.command(Subcommand::Show, &["-json"]);
         show.arguments.push(run_dir.plan().display().to_string());
         show.stdout = Stdout::File(run_dir.plan_json());
         steps.extend([plan, show]);
         if job.provider_schemas {
             // The Terraform CLI needs the schemas to show a saved plan.
-            let schemas = self.command("terraform providers schema", &["-json"], self.early_variables());
+            let schemas = self.command(Subcommand::ProvidersSchema, &["-json"]);
             steps.push(Step { stdout: Stdout::File(run_dir.provider_schemas()), ..schemas });
         }
         steps
@@ -151,16 +148,20 @@ impl Commands<'_> {
 
     /// Builds the apply step for a plan created by engine `version`.
     pub(super) fn apply(&self, version: &str) -> Step {
+        let engine = self.stages.terraform().engine;
         let variables =
-            takes_variables(self.stages.terraform().engine, version) && self.run_dir.variables().exists();
-        let mut step = self.command(APPLY, &["-input=false"], variables);
+            Subcommand::Apply.takes_variables(engine, version) && self.run_dir.variables().exists();
+        let mut step = self.step(Subcommand::Apply, &["-input=false"], variables);
+        // The confirmed plan has shown what is forgotten.
+        step.arguments
+            .extend(fails_after_forgetting(engine, version).then(|| SUPPRESS_FORGET_ERRORS.to_owned()));
         step.arguments.extend_from_slice(&self.stages.options.apply);
         step.arguments.push(self.run_dir.plan().display().to_string());
         step
     }
 
     pub(super) fn edit_state(&self, edit: &StateEdit) -> Step {
-        let mut step = self.command(&format!("terraform {}", edit.subcommand()), &[], self.early_variables());
+        let mut step = self.command(Subcommand::of(edit), &[]);
         let timeout = self.stages.options.apply.iter().rfind(|option| option.starts_with("-lock-timeout="));
         step.arguments
             .extend(timeout.map(String::as_str).into_iter().chain(edit.addresses()).map(str::to_owned));
@@ -172,28 +173,7 @@ impl Commands<'_> {
         Step {
             stdout: Stdout::File(self.run_dir.pulled_state()),
             optional: true,
-            ..self.command(PULL, &[], self.early_variables())
-        }
-    }
-}
-
-/// Newer engines need variables again to apply a saved plan: for ephemeral values, and in OpenTofu for encryption keys. Older
-/// ones refuse them.
-fn takes_variables(engine: Engine, version: &str) -> bool {
-    is_at_least(version, if engine == Engine::Tofu { (1, 9) } else { (1, 10) })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn apply_takes_variables_since_terraform_1_10() {
-        for version in ["1.10.0", "1.11.4", "1.12.0-beta1", "2.0.0"] {
-            assert!(takes_variables(Engine::Terraform, version), "{version}");
-        }
-        for version in ["1.9.8", "0.15.5", "", "x"] {
-            assert!(!takes_variables(Engine::Terraform, version), "{version}");
+            ..self.command(Subcommand::StatePull, &[])
         }
     }
 }

@@ -17,6 +17,7 @@ mod schemas;
 mod setup;
 mod state_edit;
 mod state_path;
+mod subcommand;
 mod unit;
 
 use std::collections::BTreeMap;
