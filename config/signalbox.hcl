@@ -276,6 +276,7 @@ workspace "network-prod" {
   #    comment         = true
   #    apply           = "off" # or "after_merge", for `signalbox apply` in a comment
   #    cancel_outdated = true
+  #    refresh         = true # or "minimal", to read only what would change, or false
   #    environment     = { AWS_SHARED_CREDENTIALS_FILE = "/etc/aws/reader" } # replaces the workspace's
   #
   #    untrusted_authors  = ["dependabot[bot]"] # treated like forks

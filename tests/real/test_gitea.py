@@ -1,7 +1,9 @@
 """The git workflow against a real Gitea."""
 
 import hashlib
+import shutil
 import socket
+from pathlib import Path
 
 import pytest
 
@@ -264,6 +266,31 @@ def test_a_plan_without_a_refresh_is_labelled_and_vouches_for_no_drift(daemon, r
     assert "possibly because that was not refreshed" in merged.text()
     await_comment(repository.comments, number, "which was not refreshed")
     assert not (scratch / "kept").exists()
+
+
+def test_a_minimal_refresh_is_labelled_only_if_the_engine_has_it(daemon, repository, scratch):
+    engine = scratch / "terraform-1.17"
+    shutil.copy(Path(__file__).parent / "harness/as_terraform_1_17.sh", engine)
+    repository.clone.push(monorepo("new", "old"))
+    vcs = 'push = true\nauto_apply_reviewed = true\npull_requests { refresh = "minimal" }'
+    watch(daemon, "new", repository.url, vcs, terraform=str(engine))
+    watch(daemon, "old", repository.url, vcs)
+    start(daemon, repository)
+
+    head = repository.clone.push({f"envs/{name}/main.tf": root("large") for name in ("new", "old")}, "topic")
+    number = repository.open("topic")
+    await_status(repository, head, "success", description="Planned 2 workspaces; minimal refresh")
+    await_status(repository, head, "success", "signalbox/new", "0 to destroy; minimal refresh")
+    await_status(repository, head, "success", "signalbox/old", "0 to destroy")
+    await_comment(repository.comments, number, "minimal refresh")
+    assert "refresh" not in repository.statuses(head)["signalbox/old"][1]
+    assert "[minimal refresh]" in daemon.cli("run", "list", "new").stdout
+    assert "refresh" not in daemon.cli("run", "list", "old").stdout
+    assert "Every resource is refreshed" in run_of(daemon, "old", head).log()
+
+    merged = run_of(daemon, "new", repository.merge(number, "squash")).expect("Applied")
+    assert merged.show()["refresh_used"] == "full"
+    assert "engine: minimal" not in merged.log()
 
 
 def test_retries_and_overrides_update_a_pull_request(daemon, repository, tmp_path, scratch):

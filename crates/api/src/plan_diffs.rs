@@ -41,7 +41,7 @@ pub(crate) async fn read(api: &ApiState, run: &Run) -> Result<Option<PlanDiff>> 
         None => compare(api, run, digest).await?,
     };
     diff.warnings.extend(run.plan.iter().flat_map(|plan| Warning::of_versions(&plan.changed_versions)));
-    diff.warnings.extend((!run.options.plan.refresh).then(Warning::not_refreshed));
+    diff.warnings.extend(run.options.plan.refresh.remark(run.refresh()).map(Warning::plain));
     let (api, id, log) = (api.clone(), run.id, log_tail(api, run).await?);
     let with_warnings = async_util::spawn_blocking(move || {
         // Paths in a warning contain the run's ID, which would make it differ between workspaces.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use apply_progress::ApplyProgress;
-use client::{CheckedSet, LockedBy, PlanOptions, ResourceCounts, Run};
+use client::{CheckedSet, LockedBy, PlanOptions, Refresh, ResourceCounts, Run};
 use jiff::Timestamp;
 use review::Review;
 use review::edits::Edits;
@@ -48,6 +48,8 @@ pub(crate) struct RunJson<'a> {
     destroy: bool,
     #[serde(flatten, serialize_with = "in_snake_case")]
     options: &'a PlanOptions,
+    /// Which resources the plan reads; `null` while that depends on the engine.
+    refresh_used: Option<Refresh>,
     terraform_version: Option<&'a str>,
     plan: Option<StageJson<'a>>,
     apply: Option<StageJson<'a>>,
@@ -163,6 +165,7 @@ impl<'a> RunJson<'a> {
             plan_only: run.plan_only,
             destroy: run.is_destroy,
             options: &run.options,
+            refresh_used: run.signalbox.refresh_used,
             terraform_version: run.terraform_version.as_deref(),
             plan,
             apply,

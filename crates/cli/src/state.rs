@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, Read, Write as _};
 use std::path::Path;
 
-use client::{ClientError, LockedBy, NewRun, Stage, StateVersion, Workspace};
+use client::{ClientError, LockedBy, NewRun, Refresh, Stage, StateVersion, Workspace};
 use futures::TryStreamExt as _;
 use jiff::Timestamp;
 use serde_json::json;
@@ -60,7 +60,7 @@ async fn force_unlock(name: &str, lock_id: String, context: &Context) -> Result<
     let workspace = names::workspace(name, context).await?;
     let message = Some(format!("Release the backend lock {lock_id}"));
     let mut new = NewRun { message, plan_only: Some(true), force_unlock: Some(lock_id), ..NewRun::default() };
-    new.options.refresh = false;
+    new.options.refresh = Refresh::Skipped;
     let run = client.create_run(&workspace.id, &new).await?;
     let (name, id) = (terminal::line(&workspace.name), terminal::line(&run.id));
     context.output.note(&format!("{id}: releasing the lock"));

@@ -57,7 +57,7 @@ pub use audit::AuditFilter;
 pub use changes::{Decision, PlanFingerprint};
 pub use error::{ClientError, Problem, Problems};
 pub use http::Client;
-pub use lifecycle::{PlanOptions, Progress, RunVariable, Stage};
+pub use lifecycle::{PlanOptions, Progress, Refresh, RunVariable, Stage};
 pub use log::{LogPosition, LogView};
 pub use notifications::{DEFAULT_TRIGGERS, TRIGGERS, notification_host};
 pub use organization::Member;

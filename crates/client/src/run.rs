@@ -4,7 +4,7 @@ use std::ops::Deref;
 
 use jiff::Timestamp;
 use lifecycle::catalog::BlockerKind;
-use lifecycle::{Progress, Stage, State};
+use lifecycle::{Progress, Refresh, Stage, State};
 use wire::{
     ApplyAttributes, CommentAttributes, ConfigurationVersionAttributes, Included, IngressAttributes,
     IngressAttributesAttributes, NextStep, One, PlanAttributes, RunAttributes, RunEventAttributes, Tone,
@@ -122,7 +122,10 @@ impl Run {
         let facts = [(self.plan_only, "plan-only"), (self.is_destroy, "destroy")];
         let facts = facts.into_iter().filter(|(is, _)| *is).map(|(_, name)| name);
         let auto_apply = self.auto_apply.then_some("auto-apply");
-        Vec::from_iter(facts.chain(self.options.modes()).chain(auto_apply)).join(", ")
+        let asked = (!self.is_final()).then_some(self.options.refresh);
+        let refresh =
+            self.signalbox.refresh_used.or(asked).and_then(Refresh::labels).map(|labels| labels.mode);
+        Vec::from_iter(facts.chain(self.options.modes()).chain(refresh).chain(auto_apply)).join(", ")
     }
 
     /// Whether the plan needs a confirmation, and the user has the permission to apply.
@@ -165,11 +168,14 @@ impl Run {
         user.or_else(proposer).or_else(author).or(self.created_by.as_ref()).map_or("", String::as_str)
     }
 
-    /// The first line of the message, or who started a run without one. A pull request's plan says if it skipped the refresh.
+    /// The first line of the message, or who started a run without one. A pull request's plan says if it was not fully refreshed.
     pub fn title(&self) -> String {
         let title = lifecycle::wire::title(&self.message, self.initiator());
         let is_proposed = self.signalbox.commit.as_ref().is_some_and(|commit| commit.pull_request.is_some());
-        if is_proposed && !self.options.refresh { format!("[not refreshed] {title}") } else { title }
+        match self.signalbox.refresh_used.and_then(Refresh::labels) {
+            Some(labels) if is_proposed => format!("[{}] {title}", labels.tag),
+            _ => title,
+        }
     }
 
     /// Whether the run was canceled but has not stopped yet.

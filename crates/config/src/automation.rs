@@ -1,6 +1,7 @@
 //! The settings that start runs without a user: pushes, pull requests, schedules and drift detection.
 
 use indexmap::IndexMap;
+use lifecycle::Refresh;
 use vcs_types::{PathPatterns, TagFilter};
 
 use crate::schedule::Schedule;
@@ -49,8 +50,8 @@ pub struct PullRequestConfig {
     pub takes_commands: bool,
     /// Whether a new commit cancels the plan of the previous one.
     pub cancel_outdated: bool,
-    /// Whether plans refresh the state first.
-    pub refresh: bool,
+    /// Which resources plans read first.
+    pub refresh: Refresh,
     /// Replaces the workspace's environment variables.
     pub environment: Option<Environment>,
 }
@@ -65,7 +66,7 @@ impl Default for PullRequestConfig {
             comment: true,
             takes_commands: false,
             cancel_outdated: true,
-            refresh: true,
+            refresh: Refresh::Full,
             environment: None,
         }
     }

@@ -923,9 +923,9 @@ pub(crate) const PULL_REQUESTS: Schema = Schema {
         ),
         entry("cancel_outdated", "true").doc("bool", "`true`", "Cancel the plan of an earlier commit"),
         entry("refresh", "true").doc(
-            "bool",
+            "`true`, `\"minimal\"` or `false`",
             "`true`",
-            "`false` [skips the refresh](../guides/pull-requests.md#plan-without-a-refresh)",
+            "Whether plans read every resource, [only those that would change, or none](../guides/pull-requests.md#plan-without-a-refresh)",
         ),
         entry("environment", "{ AWS_PROFILE = \"read-only\" }").doc(
             "map of strings",

@@ -111,8 +111,8 @@ fn replacement(option: &str) -> &'static str {
             "instead of -lock, use the workspace setting `lock_timeout`, or `signalbox state force-unlock`"
         }
         "plugin-dir" => "instead of -plugin-dir, add a filesystem_mirror to the Terraform CLI configuration",
-        "destroy" | "target" | "exclude" | "replace" | "refresh" | "refresh-only" => {
-            "set -destroy, -target, -exclude, -replace, -refresh and -refresh-only on the run"
+        "destroy" | "target" | "exclude" | "replace" | "refresh" | "minimal-refresh" | "refresh-only" => {
+            "set -destroy, -target, -exclude, -replace, -refresh, -minimal-refresh and -refresh-only on the run"
         }
         _ => {
             "use only -parallelism, -lock-timeout, -no-color, -compact-warnings, -input=false, -upgrade, -reconfigure \
@@ -154,6 +154,7 @@ mod tests {
             ("TF_CLI_ARGS_plan", "-no-color -var-file=a", "`var_files`"),
             ("TF_CLI_ARGS_init", "-backend-config=token=hunter2", "`backend_config`"),
             ("TF_CLI_ARGS", "'-destroy'", "on the run"),
+            ("TF_CLI_ARGS_plan", "-minimal-refresh", "on the run"),
             ("TF_CLI_ARGS_apply", "-lock=false", "`lock_timeout`"),
             ("TF_CLI_ARGS_apply", "other.tfplan", "use only"),
             ("TF_CLI_ARGS_plan", "-input", "use only"),

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::Refresh;
 use crate::baseline::{Basis, Hazard};
 use crate::catalog::ReasonKind;
 use crate::doubts::{Setback, Suspicion};
@@ -52,8 +53,8 @@ pub enum Reason {
     DiffersFromReview {
         /// The pull request's number.
         number: u64,
-        /// Whether its plan skipped the refresh.
-        was_unrefreshed: bool,
+        /// The refresh of its plan.
+        refresh: Refresh,
     },
 }
 
@@ -280,8 +281,9 @@ impl fmt::Display for Reason {
                 let resources = text::count(usize::try_from(*count).unwrap_or(usize::MAX), "resource");
                 return write!(f, "this creates {resources} again, and does not restore any data");
             }
-            Self::DiffersFromReview { number, was_unrefreshed } => {
-                let cause = if *was_unrefreshed { ", possibly because that was not refreshed" } else { "" };
+            Self::DiffersFromReview { number, refresh } => {
+                let cause = refresh.labels().map(|labels| format!(", possibly because that {}", labels.predicate));
+                let cause = cause.unwrap_or_default();
                 return write!(f, "it differs from the plan of pull request #{number}{cause}");
             }
         })

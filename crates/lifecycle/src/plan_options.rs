@@ -1,19 +1,22 @@
 //! Run-specific plan options and variables.
 
+use std::borrow::Cow;
 use std::fmt;
 
-use schemars::JsonSchema;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
+
+use crate::Refresh;
 
 /// A run's options for `terraform plan`.
 ///
-/// The create request, the stored run and the API response all use this struct. A new mode needs a field here, entries
-/// in `arguments` and `modes`, and a CLI flag.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case", default)]
+/// The create request, the stored run and the API response all use this struct, in the form of [`PlanAttributes`]. A new mode
+/// needs a field in both, entries in `arguments` and `modes`, and a CLI flag.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "PlanAttributes", into = "PlanAttributes")]
 pub struct PlanOptions {
-    /// Whether to refresh the state before planning.
-    pub refresh: bool,
+    /// The refresh that was asked for. An engine without a minimal one does a full one.
+    pub refresh: Refresh,
     /// Whether to only refresh the state, without changing infrastructure.
     pub refresh_only: bool,
     /// The addresses of the resources and modules to target.
@@ -22,14 +25,75 @@ pub struct PlanOptions {
     pub replace_addrs: Vec<String>,
 }
 
-impl Default for PlanOptions {
+/// A run's options for `terraform plan`, as the Terraform Enterprise API names them.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", default)]
+pub struct PlanAttributes {
+    /// Whether to refresh the state before planning.
+    refresh: bool,
+    /// Whether to refresh only the resources that would be updated or replaced. Engines other than Terraform 1.17 and later
+    /// refresh all.
+    minimal_refresh: bool,
+    /// Whether to only refresh the state, without changing infrastructure.
+    refresh_only: bool,
+    /// The addresses of the resources and modules to target.
+    target_addrs: Vec<String>,
+    /// The addresses of the resources to replace.
+    replace_addrs: Vec<String>,
+}
+
+impl Default for PlanAttributes {
     fn default() -> Self {
-        Self { refresh: true, refresh_only: false, target_addrs: Vec::new(), replace_addrs: Vec::new() }
+        PlanOptions::default().into()
     }
 }
 
+impl From<PlanOptions> for PlanAttributes {
+    fn from(PlanOptions { refresh, refresh_only, target_addrs, replace_addrs }: PlanOptions) -> Self {
+        Self {
+            refresh: refresh != Refresh::Skipped,
+            minimal_refresh: refresh == Refresh::Minimal,
+            refresh_only,
+            target_addrs,
+            replace_addrs,
+        }
+    }
+}
+
+impl TryFrom<PlanAttributes> for PlanOptions {
+    type Error = Contradiction;
+
+    fn try_from(attributes: PlanAttributes) -> Result<Self, Contradiction> {
+        let PlanAttributes { refresh, minimal_refresh, refresh_only, target_addrs, replace_addrs } =
+            attributes;
+        let refresh = match (refresh, minimal_refresh) {
+            (true, false) => Refresh::Full,
+            (true, true) => Refresh::Minimal,
+            (false, false) => Refresh::Skipped,
+            (false, true) => {
+                let why = "a run can't both disable refresh and have a minimal one; choose one of the two";
+                return Err(Contradiction { pointer: MINIMAL_REFRESH, why });
+            }
+        };
+        Ok(Self { refresh, refresh_only, target_addrs, replace_addrs })
+    }
+}
+
+impl JsonSchema for PlanOptions {
+    fn schema_name() -> Cow<'static, str> {
+        "PlanOptions".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        PlanAttributes::json_schema(generator)
+    }
+}
+
+const MINIMAL_REFRESH: &str = "/data/attributes/minimal-refresh";
+
 /// An option that is invalid or conflicts with another.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("{why}")]
 pub struct Contradiction {
     /// The option's location in the create request, as a JSON pointer.
     pub pointer: &'static str,
@@ -38,19 +102,17 @@ pub struct Contradiction {
 }
 
 impl PlanOptions {
-    /// The arguments of `terraform plan`.
+    /// The arguments of `terraform plan`, except that of [`Self::refresh`], which depends on the engine.
     pub fn arguments(&self) -> Vec<String> {
-        let flags = [(self.refresh_only, "-refresh-only"), (!self.refresh, "-refresh=false")];
-        let flags = flags.into_iter().filter(|(on, _)| *on).map(|(_, flag)| flag.to_owned());
+        let flags = self.refresh_only.then(|| "-refresh-only".to_owned()).into_iter();
         let targets = self.target_addrs.iter().map(|address| format!("-target={address}"));
         let replaces = self.replace_addrs.iter().map(|address| format!("-replace={address}"));
         flags.chain(targets).chain(replaces).collect()
     }
 
-    /// Returns the display names of the non-default modes.
+    /// Returns the display names of the non-default modes, except [`Self::refresh`].
     pub fn modes(&self) -> Vec<&'static str> {
-        let modes = [(self.refresh_only, "refresh-only"), (!self.refresh, "without refresh")];
-        modes.into_iter().filter(|(on, _)| *on).map(|(_, mode)| mode).collect()
+        Vec::from_iter(self.refresh_only.then_some("refresh-only"))
     }
 
     /// Validates the options against each other and against `destroy`.
@@ -70,9 +132,14 @@ impl PlanOptions {
                 "a run is either refresh-only or is-destroy, not both",
             ),
             (
-                self.refresh_only && !self.refresh,
+                self.refresh_only && self.refresh == Refresh::Skipped,
                 "/data/attributes/refresh",
                 "a refresh-only run can't disable refresh",
+            ),
+            (
+                self.refresh_only && self.refresh == Refresh::Minimal,
+                MINIMAL_REFRESH,
+                "a refresh-only run reads every resource, so it can't have a minimal refresh; choose one of the two",
             ),
             (
                 self.refresh_only && replaces,
@@ -107,21 +174,37 @@ impl fmt::Debug for RunVariable {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
     fn only_non_default_options_become_arguments() {
         assert_eq!(PlanOptions::default().arguments(), [""; 0]);
         let options = PlanOptions {
-            refresh: false,
+            refresh: Refresh::Full,
             refresh_only: true,
             target_addrs: vec!["a.b".into(), "module.c".into()],
             replace_addrs: vec!["d.e[\"x\"]".into()],
         };
-        let arguments =
-            ["-refresh-only", "-refresh=false", "-target=a.b", "-target=module.c", "-replace=d.e[\"x\"]"];
+        let arguments = ["-refresh-only", "-target=a.b", "-target=module.c", "-replace=d.e[\"x\"]"];
         assert_eq!(options.arguments(), arguments);
-        assert_eq!(options.modes(), ["refresh-only", "without refresh"]);
+        assert_eq!(options.modes(), ["refresh-only"]);
+    }
+
+    #[test]
+    fn two_attributes_select_the_refresh() {
+        let read = |attributes| serde_json::from_value::<PlanOptions>(attributes);
+        for (attributes, refresh) in [
+            (json!({}), Refresh::Full),
+            (json!({ "refresh": false }), Refresh::Skipped),
+            (json!({ "refresh": true, "minimal-refresh": true }), Refresh::Minimal),
+        ] {
+            let options = read(attributes).unwrap();
+            assert_eq!(options.refresh, refresh);
+            assert_eq!(read(json!(options)).unwrap(), options);
+        }
+        assert!(read(json!({ "refresh": false, "minimal-refresh": true })).is_err());
     }
 
     #[test]
@@ -134,7 +217,9 @@ mod tests {
             (plain(), true, None),
             (refresh_only(), false, None),
             (refresh_only(), true, Some("refresh-only")),
-            (PlanOptions { refresh: false, ..refresh_only() }, false, Some("refresh")),
+            (PlanOptions { refresh: Refresh::Skipped, ..refresh_only() }, false, Some("refresh")),
+            (PlanOptions { refresh: Refresh::Minimal, ..refresh_only() }, false, Some("minimal-refresh")),
+            (PlanOptions { refresh: Refresh::Minimal, ..plain() }, true, None),
             (replacing(refresh_only()), false, Some("replace-addrs")),
             (replacing(plain()), true, Some("replace-addrs")),
             (replacing(plain()), false, None),

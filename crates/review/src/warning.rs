@@ -34,10 +34,10 @@ impl Warning {
         Self { summary: summary.trim().to_owned(), detail, places }
     }
 
-    /// The warning for a plan that skipped the refresh.
+    /// A warning that has only a heading.
     #[must_use]
-    pub fn not_refreshed() -> Self {
-        Self::new("Not refreshed: changes made outside Terraform are not shown", "", Vec::new())
+    pub fn plain(summary: &str) -> Self {
+        Self::new(summary, "", Vec::new())
     }
 
     /// The warnings about what has another version than in the last apply. Each is a name, its old version and its new one.

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use lifecycle::CommandOptions;
 use lifecycle::hook::Hook;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::state_edit::StateEdit;
+use lifecycle::{CommandOptions, Refresh};
 pub use module_cache::LoginScope;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -161,6 +161,9 @@ pub struct Plan {
     pub configuration: Configuration,
     /// The run's own arguments for `terraform plan`.
     pub arguments: Vec<String>,
+    /// The refresh that the run asks for.
+    #[serde(default)]
+    pub refresh: Refresh,
     /// The ID of a backend lock to release first.
     pub force_unlock: Option<String>,
     /// The command to try on a copy of the state, instead of `terraform plan`.

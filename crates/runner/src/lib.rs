@@ -29,6 +29,7 @@ mod prepare;
 pub mod printed_state;
 mod private_paths;
 pub mod protocol;
+pub mod refresh;
 pub mod replacements;
 pub mod reserve;
 mod results_start;

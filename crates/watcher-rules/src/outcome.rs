@@ -4,7 +4,7 @@ use lifecycle::catalog::{ClearedBy, ReasonKind};
 use lifecycle::id::RunId;
 use lifecycle::next_step::Situation;
 use lifecycle::readiness::{Blocker, Readiness};
-use lifecycle::{Stage, State};
+use lifecycle::{Refresh, Stage, State};
 use store::{PlanSummary, Run};
 use vcs_types::Outcome;
 use vcs_types::StatusState::{Canceled, Failure, Pending, Success};
@@ -16,7 +16,11 @@ use crate::records::{
 use crate::wait::Wait;
 
 const MATCHES_REVIEW: &str = "matches the reviewed plan";
-pub(crate) const NOT_REFRESHED: &str = "; not refreshed";
+
+/// The end of a status that rests on plans with this refresh.
+pub(crate) fn refresh_label(refresh: Refresh) -> String {
+    refresh.labels().map(|labels| format!("; {}", labels.tag)).unwrap_or_default()
+}
 
 impl Followed {
     /// A run that has just been queued.
@@ -28,7 +32,7 @@ impl Followed {
             ended: false,
             has_changes: false,
             is_applied: false,
-            is_unrefreshed: false,
+            refresh: Refresh::Full,
             failure: None,
             waiver: None,
             dataflow: None,
@@ -57,7 +61,7 @@ impl Followed {
         self.has_changes =
             run.and_then(|run| run.plan.as_ref()).is_some_and(|plan| self.ended && plan.has_changes);
         self.is_applied = run.is_some_and(|run| run.state == State::Applied);
-        self.is_unrefreshed = run.is_some_and(|run| !run.options.plan.refresh);
+        self.refresh = run.and_then(Run::known_refresh).unwrap_or_default();
         self.failure = run.and_then(|run| match run.state {
             State::PolicySoftFailed => Some(Excusable::SoftPolicy),
             State::PlanErrored(Stage::Plan) => {
@@ -152,9 +156,12 @@ impl Entry {
         })
     }
 
-    /// Whether the plan has ended, and did not look for changes made outside Terraform.
-    pub(crate) fn is_unrefreshed(&self) -> bool {
-        self.ended().is_some_and(|plan| plan.is_unrefreshed && plan.outcome.state != Canceled)
+    /// The refresh to label the status with. Only a plan that has ended, and was not canceled, gets a label.
+    pub(crate) fn refresh(&self) -> Refresh {
+        self.ended()
+            .filter(|plan| plan.outcome.state != Canceled)
+            .map(|plan| plan.refresh)
+            .unwrap_or_default()
     }
 
     /// The workspace's status. A plan that needs an upstream apply passes, because that apply needs the merge.
@@ -165,9 +172,9 @@ impl Entry {
     /// `instead` can replace the run's own description.
     fn outcome_described(&self, instead: impl Fn(&Followed) -> Option<String>) -> Outcome {
         let Progress::Started(plan) = &self.progress else { return self.progress.outcome() };
-        let label = if self.is_unrefreshed() { NOT_REFRESHED } else { "" };
+        let label = refresh_label(self.refresh());
         let mut own = plan.outcome.clone();
-        own.description = instead(plan).unwrap_or(own.description) + label;
+        own.description = instead(plan).unwrap_or(own.description) + &label;
         let mut outcome = match (self.provisional, plan.failure) {
             (Some(Provisional::UpstreamPending), Some(Excusable::Evaluation)) => {
                 Outcome::new(Pending, "Waiting for the plans of upstream workspaces")
@@ -309,10 +316,10 @@ fn changes(plan: &PlanSummary) -> String {
                 text::some_listed(&Vec::from_iter(numbers), 5, "and")
             )
         }
-        Some(reviewed) if reviewed.was_unrefreshed => {
-            format!("{counts}; differs from the reviewed plan, which was not refreshed")
+        Some(reviewed) => {
+            let cause = reviewed.refresh.labels().map(|labels| format!(", which {}", labels.predicate));
+            format!("{counts}; differs from the reviewed plan{}", cause.unwrap_or_default())
         }
-        Some(_) => format!("{counts}; differs from the reviewed plan"),
         None => counts,
     }
 }

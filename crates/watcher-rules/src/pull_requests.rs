@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use config::PullRequestConfig;
+use lifecycle::Refresh;
 use lifecycle::access::DAEMON;
 use lifecycle::id::{RunId, WorkspaceId};
 use store::Digest;
@@ -73,7 +74,7 @@ pub struct Analysis {
 pub struct PlanRequest {
     /// Approves an untrusted head.
     pub approves: bool,
-    /// Refreshes the state, even if the workspace's pull request plans do not.
+    /// Refreshes every resource, even if the workspace's pull request plans do not.
     pub refreshes: bool,
 }
 
@@ -291,10 +292,11 @@ impl PullRequest {
         self.dormant = false;
     }
 
-    /// Whether a user has requested a refresh at any head. The request lasts, so that no later plan hides the drift.
-    pub fn needs_refresh(&self, workspace: WorkspaceId) -> bool {
-        self.refreshed.contains(&workspace)
-            || self.plans.get(&workspace).is_some_and(|entry| entry.needs_refresh)
+    /// The refresh of a workspace's plans. A user's request for a full one, at any head, lasts, so that no later plan hides the drift.
+    pub fn refresh(&self, workspace: WorkspaceId, configured: Refresh) -> Refresh {
+        let is_requested = self.refreshed.contains(&workspace)
+            || self.plans.get(&workspace).is_some_and(|entry| entry.needs_refresh);
+        if is_requested { Refresh::Full } else { configured }
     }
 
     /// Replaces an earlier record. Plans of the same head and target are kept; an approval never outlasts its commit.

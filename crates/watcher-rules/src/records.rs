@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use jiff::Timestamp;
 use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::refresh::{Refresh, as_unrefreshed};
 use serde::{Deserialize, Serialize};
 use store::{Digest, PullRequestLink, Tracked};
 use vcs_types::{Outcome, StatusState, Tip};
@@ -30,9 +31,10 @@ pub struct Followed {
     /// Whether the apply has succeeded, even if a hook failed afterwards.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_applied: bool,
-    /// Whether the plan skips the refresh.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_unrefreshed: bool,
+    /// The refresh that its status is labelled with.
+    #[serde(rename = "is_unrefreshed", with = "as_unrefreshed")]
+    #[serde(default, skip_serializing_if = "Refresh::is_full")]
+    pub refresh: Refresh,
     /// Set for a failure that need not block a pull request.
     #[serde(default)]
     pub failure: Option<Failure>,
@@ -295,7 +297,7 @@ pub struct Entry {
     /// Whether a user requested the plan, so that it runs even for a draft or an unaffected workspace.
     #[serde(default)]
     pub is_requested: bool,
-    /// Whether a user has requested a refresh at this head. See [`PullRequest::needs_refresh`].
+    /// Whether a user has requested a refresh at this head. See [`PullRequest::refresh`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_refresh: bool,
     /// Whether a user approved the head.

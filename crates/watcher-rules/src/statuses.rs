@@ -7,7 +7,7 @@ use store::Tracked as _;
 use vcs_types::Outcome;
 use vcs_types::StatusState::{Canceled, Failure, Pending, Success};
 
-use crate::outcome::NOT_REFRESHED;
+use crate::outcome::refresh_label;
 use crate::posted::{PUSH_SUFFIX, PostedStatus};
 use crate::records::{Entry, Forecast, PullRequest, Pushed};
 
@@ -132,8 +132,9 @@ impl PullRequest {
                 Outcome::new(state, format!("{description} ({count} affected)"))
             }
         });
-        if summary.state == Success && affected.iter().any(|entry| entry.is_unrefreshed()) {
-            summary.description += NOT_REFRESHED;
+        if summary.state == Success {
+            summary.description +=
+                &refresh_label(affected.iter().map(|entry| entry.refresh()).min().unwrap_or_default());
         }
         let changing = affected.iter().filter(|entry| entry.has_changes());
         let forecast = changing.fold(Forecast::default(), |all, entry| Forecast {

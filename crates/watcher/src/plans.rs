@@ -119,7 +119,7 @@ impl PullRequests<'_> {
         let mut commit =
             self.repository.pinned(watch, tip, Cause::PullRequest(record.link.clone()), Some(&merge.base));
         commit.merge = Some(merge);
-        let refresh = config.refresh || record.needs_refresh(id);
+        let refresh = record.refresh(id, config.refresh);
         let message = format!("Pull request #{}: {}", record.link.number, record.link.title);
         let change = Some(store::change_id(&["pull request", &record.link.url, &record.head]));
         let plan = PlanOptions { refresh, ..PlanOptions::default() };

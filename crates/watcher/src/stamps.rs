@@ -62,5 +62,5 @@ async fn stamp(
     };
     engine::restrict_for_pull_request(&mut settings, config);
     let stamp = of.context.stamp(&workspace, &settings, policies).await?;
-    Ok(stamp.map(|stamp| Digest::of_json(&(stamp, config.refresh))))
+    Ok(stamp.map(|stamp| Digest::of_json(&(stamp, config.refresh.setting()))))
 }

@@ -1,11 +1,12 @@
 //! The form that starts a run.
 
-use client::{NewRun, PlanOptions};
+use client::{NewRun, PlanOptions, Refresh};
 
 use crate::fields::Submitted;
 use crate::form::lines;
 
-/// The field `kind` is `apply`, `auto-apply`, `plan-only`, `destroy`, `refresh-only` or `empty-apply`.
+/// The field `kind` is `apply`, `auto-apply`, `plan-only`, `destroy`, `refresh-only` or `empty-apply`. The field `refresh` is
+/// `minimal`, `skipped` or empty.
 pub(crate) fn run(form: &Submitted) -> NewRun {
     let kind = form.text("kind");
     NewRun {
@@ -16,10 +17,14 @@ pub(crate) fn run(form: &Submitted) -> NewRun {
         // The workspace's auto-apply setting applies only if the user selected it.
         auto_apply: (kind != "auto-apply").then_some(false),
         options: PlanOptions {
+            refresh: match &*form.text("refresh") {
+                "minimal" => Refresh::Minimal,
+                "skipped" => Refresh::Skipped,
+                _ => Refresh::Full,
+            },
             refresh_only: kind == "refresh-only",
             target_addrs: lines(&form.text("targets")),
             replace_addrs: lines(&form.text("replace")),
-            ..PlanOptions::default()
         },
         ..NewRun::default()
     }

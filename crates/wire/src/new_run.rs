@@ -1,6 +1,6 @@
 //! Requests to create a run.
 
-use lifecycle::{PlanOptions, RunVariable};
+use lifecycle::{Contradiction, PlanAttributes, PlanOptions, RunVariable};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -139,7 +139,7 @@ impl CreateRun {
     /// Deserializes the request.
     ///
     /// # Errors
-    /// [`Misfit`] if the body does not match the schema.
+    /// [`Misfit`] if the body does not match the schema, or asks for two kinds of refresh.
     pub fn read(document: &Value) -> Result<Self, Misfit> {
         #[derive(Deserialize)]
         struct Options<T> {
@@ -151,9 +151,11 @@ impl CreateRun {
         }
         let document = without_nulls(document)?;
         let mut body: Self = read(&document)?;
-        let options: Options<PlanOptions> = read(&document)?;
+        let options: Options<PlanAttributes> = read(&document)?;
         if let (Some(data), Some(options)) = (&mut body.data, options.data) {
-            data.attributes.options = options.attributes;
+            let misfit =
+                |Contradiction { pointer, why }| Misfit { pointer: pointer.into(), detail: why.into() };
+            data.attributes.options = options.attributes.try_into().map_err(misfit)?;
         }
         Ok(body)
     }
@@ -179,6 +181,7 @@ fn without_nulls(document: &Value) -> Result<Value, Misfit> {
 
 #[cfg(test)]
 mod tests {
+    use lifecycle::Refresh;
     use serde_json::json;
 
     use super::*;
@@ -197,7 +200,7 @@ mod tests {
     fn request_round_trips() {
         let run = NewRun {
             options: PlanOptions {
-                refresh: false,
+                refresh: Refresh::Minimal,
                 target_addrs: vec!["a.b".into()],
                 ..PlanOptions::default()
             },
@@ -217,7 +220,7 @@ mod tests {
         let expected = json!({ "data": {
             "type": "runs",
             "attributes": {
-                "refresh": true, "refresh-only": false, "target-addrs": [], "replace-addrs": [],
+                "refresh": true, "minimal-refresh": false, "refresh-only": false, "target-addrs": [], "replace-addrs": [],
                 "is-destroy": false, "allow-empty-apply": false, "allow-new-state": false, "variables": [],
                 "save-plan": false, "allow-config-generation": false,
             },
@@ -246,6 +249,7 @@ mod tests {
         let table = [
             (json!({ "is-destroy": "yes" }), "/data/attributes/is-destroy"),
             (json!({ "refresh": 1 }), "/data/attributes/refresh"),
+            (json!({ "refresh": false, "minimal-refresh": true }), "/data/attributes/minimal-refresh"),
             (json!({ "target-addrs": "a" }), "/data/attributes/target-addrs"),
             (json!({ "target-addrs": ["a", 1] }), "/data/attributes/target-addrs/1"),
             (json!({ "variables": [{ "key": "a", "value": 1 }] }), "/data/attributes/variables/0/value"),

@@ -69,8 +69,9 @@ mod tests {
     #[test]
     fn empty_lists_round_trip_as_null() {
         let plain = NullIfEmpty(PlanOptions::default());
-        let shown =
-            json!({ "refresh": true, "refresh-only": false, "target-addrs": null, "replace-addrs": null });
+        let shown = json!({
+            "refresh": true, "minimal-refresh": false, "refresh-only": false, "target-addrs": null, "replace-addrs": null,
+        });
         assert_eq!(serde_json::to_value(&plain).unwrap(), shown);
         assert_eq!(serde_json::from_value::<NullIfEmpty<PlanOptions>>(shown).unwrap(), plain);
         let given = NullIfEmpty(PlanOptions { target_addrs: vec!["a.b".into()], ..PlanOptions::default() });

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use jiff::Timestamp;
 use lifecycle::next_step::NextStep;
-use lifecycle::{PlanOptions, State, wire as status};
+use lifecycle::{PlanOptions, Refresh, State, wire as status};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -154,6 +154,9 @@ pub struct RunExtension {
     /// The resource addresses excluded from the plan.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exclude_addrs: Vec<String>,
+    /// Which resources the plan reads. After a request for `minimal-refresh`, it depends on the engine, and is absent until there is a plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refresh_used: Option<Refresh>,
     /// The run's commit, if the workspace tracks a repository.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commit: Option<Box<crate::RunCommit>>,

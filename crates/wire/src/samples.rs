@@ -129,6 +129,7 @@ fn attributes() -> RunAttributes {
             plan_counts: None,
             is_overridable: false,
             exclude_addrs: Vec::new(),
+            refresh_used: None,
             error: None,
         },
     }

@@ -204,7 +204,7 @@ pub struct PullRequestPlanRequest {
     pub number: u64,
     /// The expected full hash of the head commit. Required for an approval.
     pub commit: Option<String>,
-    /// Whether to refresh the state, even if the workspace's pull request plans do not.
+    /// Whether to refresh every resource, even if the workspace's pull request plans do not.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub refresh: bool,
 }

@@ -9,6 +9,7 @@ mod drift;
 mod effective;
 mod home;
 mod identity;
+mod minimal_refresh;
 mod next_steps;
 mod overrides;
 mod pages;

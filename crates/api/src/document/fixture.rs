@@ -40,6 +40,7 @@ pub(crate) fn workspace() -> Workspace {
 pub(crate) fn plan() -> PlanSummary {
     PlanSummary {
         engine: None,
+        refresh: None,
         provider_schemas: None,
         state: None,
         generated_configuration: false,

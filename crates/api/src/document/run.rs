@@ -165,6 +165,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             wait_reasons: view.examined.wait_reasons(run, view.workspace),
             error: run.error.clone(),
             exclude_addrs: run.options.exclude_addrs.clone(),
+            refresh_used: run.known_refresh(),
             commit: super::commit::of_run(run),
             newer_commit: readiness.newer_commit.clone(),
             is_releasable: readiness.is_releasable(),

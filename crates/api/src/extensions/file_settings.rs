@@ -1,7 +1,7 @@
 //! Config file workspace settings that have no equivalent in the Terraform Enterprise API.
 
 use config::{VcsConfig, WorkspaceConfig};
-use lifecycle::AccessLevel;
+use lifecycle::{AccessLevel, Refresh};
 use store::Origin;
 use wire::{FileSetting, FileSettings};
 
@@ -72,7 +72,14 @@ fn vcs(
             setting("pull_requests.comment", of.comment),
             setting("pull_requests.apply", if of.takes_commands { "after_merge" } else { "" }),
             setting("pull_requests.cancel_outdated", of.cancel_outdated),
-            setting("pull_requests.refresh", if of.refresh { "" } else { "false" }),
+            setting(
+                "pull_requests.refresh",
+                match of.refresh {
+                    Refresh::Full => "",
+                    Refresh::Minimal => "minimal",
+                    Refresh::Skipped => "false",
+                },
+            ),
             setting(
                 "pull_requests.environment",
                 environment.map_or_else(|| "the workspace's".to_owned(), |names| format!("only {names:?}")),

@@ -20,7 +20,7 @@ use super::{ApiError, etag};
 /// The snapshot interval makes a local `terraform apply` upload its state periodically, in case it crashes.
 const HEADERS: [(HeaderName, HeaderValue); 5] = [
     (HeaderName::from_static(wire::VERSION_HEADER), HeaderValue::from_static(env!("CARGO_PKG_VERSION"))),
-    (HeaderName::from_static("tfp-api-version"), HeaderValue::from_static("2.6")),
+    (HeaderName::from_static("tfp-api-version"), HeaderValue::from_static("2.7")),
     (HeaderName::from_static("tfp-appname"), HeaderValue::from_static("Terraform Enterprise")),
     (HeaderName::from_static("x-tfe-version"), HeaderValue::from_static("v202507-1")),
     (HeaderName::from_static("x-terraform-snapshot-interval"), HeaderValue::from_static("60")),

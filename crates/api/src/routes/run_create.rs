@@ -196,7 +196,7 @@ fn default_message(source: &str) -> &'static str {
 mod tests {
     use axum::http::HeaderValue;
     use lifecycle::id::ConfigurationVersionId;
-    use lifecycle::{Backing, PlanOptions, RunVariable};
+    use lifecycle::{Backing, PlanOptions, Refresh, RunVariable};
     use serde_json::{Value, json};
     use store::{ConfigurationPurpose, Digest};
 
@@ -263,7 +263,7 @@ mod tests {
         assert_eq!(bad.pointers(), ["/data/attributes/terraform-version"]);
         assert_eq!(request.auto_apply, Some(false));
         let plan = PlanOptions {
-            refresh: false,
+            refresh: Refresh::Skipped,
             refresh_only: true,
             target_addrs: vec!["a.b".into()],
             replace_addrs: vec!["c.d".into()],

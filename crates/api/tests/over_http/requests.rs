@@ -68,7 +68,7 @@ async fn responses_include_version_headers() {
         ("owner", "/api/v2/organizations/acme"),
     ] {
         let headers = server.get(user, path).await.headers;
-        assert_eq!(headers["tfp-api-version"], "2.6", "{path}");
+        assert_eq!(headers["tfp-api-version"], "2.7", "{path}");
         assert_eq!(headers["tfp-appname"], "Terraform Enterprise");
         assert_eq!(headers["x-tfe-version"], "v202507-1");
         assert_eq!(headers[wire::VERSION_HEADER], env!("CARGO_PKG_VERSION"));

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use clap_complete::engine::ArgValueCompleter;
-use client::{NewRun, PlanOptions, RunSearch};
+use client::{NewRun, PlanOptions, Refresh, RunSearch};
 
 use super::super::sort::Sort;
 use super::super::{complete, variable};
@@ -158,8 +158,11 @@ pub(crate) struct StartArgs {
     /// Plan without reading the real resources first
     #[arg(long)]
     pub(crate) no_refresh: bool,
+    /// Read only the real resources that would be updated or replaced. Engines other than Terraform 1.17 and later read all
+    #[arg(long, conflicts_with_all = ["no_refresh", "refresh_only"])]
+    pub(crate) minimal_refresh: bool,
     /// As in terraform: =false skips the refresh
-    #[arg(long, hide = true, value_name = "BOOL", require_equals = true, conflicts_with = "no_refresh")]
+    #[arg(long, hide = true, value_name = "BOOL", require_equals = true, conflicts_with_all = ["no_refresh", "minimal_refresh"])]
     pub(crate) refresh: Option<bool>,
     /// Plan only this resource or module and its dependencies; repeatable
     #[arg(long, value_name = "ADDRESS")]
@@ -194,9 +197,16 @@ pub(crate) struct StartArgs {
 impl StartArgs {
     /// Builds the run request. The caller adds the variables.
     pub(crate) fn new_run(&self) -> NewRun {
+        let refresh = if self.minimal_refresh {
+            Refresh::Minimal
+        } else if self.no_refresh || self.refresh == Some(false) {
+            Refresh::Skipped
+        } else {
+            Refresh::Full
+        };
         NewRun {
             options: PlanOptions {
-                refresh: self.refresh.unwrap_or(!self.no_refresh),
+                refresh,
                 refresh_only: self.refresh_only,
                 target_addrs: self.target.clone(),
                 replace_addrs: self.replace.clone(),

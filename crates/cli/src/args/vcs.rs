@@ -27,7 +27,7 @@ pub(crate) enum VcsCommand {
         /// Fail unless this full hash is the pull request's head commit
         #[arg(long, value_name = "SHA")]
         commit: Option<String>,
-        /// Refresh the state, even if `pull_requests` has `refresh = false`
+        /// Refresh every resource, even if `pull_requests` has `refresh = false` or `"minimal"`
         #[arg(long)]
         refresh: bool,
     },

@@ -103,7 +103,8 @@ async fn create_run_sends_all_options() {
     assert_eq!(request.header("content-type"), Some("application/vnd.api+json"));
     let body: Value = serde_json::from_str(&request.body).unwrap();
     let attributes = json!({
-        "message": "why", "is-destroy": true, "refresh-only": false, "refresh": true, "auto-apply": true,
+        "message": "why", "is-destroy": true, "refresh-only": false, "refresh": true, "minimal-refresh": false,
+        "auto-apply": true,
         "allow-empty-apply": false, "allow-new-state": false, "allow-config-generation": false, "save-plan": false,
         "target-addrs": ["a.b"], "replace-addrs": [],
         "variables": [{ "key": "region", "value": "\"eu\"" }],

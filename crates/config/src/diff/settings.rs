@@ -189,7 +189,7 @@ impl Block {
         self.show("vcs.pull_requests.comment", comment);
         self.show("vcs.pull_requests.apply", takes_commands.then_some("after_merge"));
         self.show("vcs.pull_requests.cancel_outdated", cancel_outdated);
-        self.show("vcs.pull_requests.refresh", (!refresh).then_some(false));
+        self.show("vcs.pull_requests.refresh", (!refresh.is_full()).then(|| refresh.setting()));
         if let Some((plain, sensitive)) = environment {
             self.show("vcs.pull_requests.environment", "replaces the workspace's");
             self.map("vcs.pull_requests.environment", plain);

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use hcl_functions::{Node, Value};
+use lifecycle::Refresh;
 use vcs_types::{PathPatterns, TagFilter};
 
 use super::connection::{Connections, forge_link, only_match};
@@ -11,7 +13,7 @@ use super::settings::environment;
 use super::vcs_layers::Layers;
 use crate::automation::{PullRequestConfig, VcsConfig};
 use crate::context::{Context, Issue, Span};
-use crate::decode::OneOrMore;
+use crate::decode::{Decode, OneOrMore, mismatch};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::model::Source;
@@ -151,6 +153,23 @@ fn untrusted(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Vec<
         );
     }
     patterns
+}
+
+impl Decode for Refresh {
+    fn decode(node: &Node, name: &str, context: &mut Context<'_>) -> Option<Self> {
+        let word = match &node.value {
+            Value::Bool(value) => value.to_string(),
+            // A conditional with "minimal" in one branch converts the other to a string.
+            Value::String(text) => text.clone(),
+            _ => String::new(),
+        };
+        match word.as_str() {
+            "true" => Some(Self::Full),
+            "minimal" => Some(Self::Minimal),
+            "false" => Some(Self::Skipped),
+            _ => mismatch(node, name, "true, false or \"minimal\"", context),
+        }
+    }
 }
 
 #[derive(PartialEq)]

@@ -3,6 +3,7 @@
 #![cfg(test)]
 
 use config::{Checked, Config, Severity, Source, SystemHost};
+use lifecycle::Refresh;
 
 const HEAD: &str = r#"
 organization = "acme"
@@ -77,6 +78,26 @@ fn stray_whitespace_in_untrusted_patterns_is_reported() {
         let findings = check(&workspace("https://github.com/acme/infra", &blocks)).findings.to_string();
         assert!(findings.contains(expected), "{findings}");
     }
+}
+
+#[test]
+fn refresh_of_pull_requests_has_three_values() {
+    let read = |value: &str| {
+        let blocks = format!("vcs {{\npull_requests {{ refresh = {value} }}\n}}");
+        check(&workspace("https://github.com/acme/infra", &blocks))
+    };
+    for (value, expected) in [
+        ("true", Refresh::Full),
+        ("false", Refresh::Skipped),
+        (r#""minimal""#, Refresh::Minimal),
+        (r#"1 > 2 ? "minimal" : true"#, Refresh::Full),
+    ] {
+        let config = read(value).config.unwrap();
+        let vcs = config.workspaces[0].vcs.as_ref().unwrap();
+        assert_eq!(vcs.pull_requests.as_ref().unwrap().refresh, expected, "{value}");
+    }
+    let findings = read(r#""some""#).findings.to_string();
+    assert!(findings.contains(r#"true, false or "minimal""#), "{findings}");
 }
 
 #[test]

@@ -434,7 +434,7 @@ impl Context {
             review: plan.reviewed.as_ref().map(|one| Review {
                 number: one.pull_request.number,
                 matches: one.matches(),
-                was_unrefreshed: one.was_unrefreshed,
+                refresh: one.refresh,
             }),
             creator_may_apply: may_apply(&run.created_by),
             creator_was_distrusted: self.authorizer().was_distrusted_since(&run.created_by, run.created_at),

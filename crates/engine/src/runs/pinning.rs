@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use authz::Principal;
-use lifecycle::PlanOptions;
 use lifecycle::access::Action;
 use lifecycle::id::{ConfigurationVersionId, RunId};
 use lifecycle::revision::Arrival;
 use lifecycle::rollout::Rollout;
+use lifecycle::{PlanOptions, Refresh};
 use store::{Cause, PinnedCommit, PullRequestLink, Run, Settings, Source, Tracked as _, Workspace};
 use tokio::sync::MutexGuard;
 use vcs_types::{Movement, Position};
@@ -233,8 +233,9 @@ impl Draft<'_> {
         })?;
         let record =
             self.context.store.tracked_named::<PullRequest>(&commit.repository, &number.to_string()).await?;
-        let must_refresh =
-            config.refresh || record.as_ref().is_some_and(|record| record.needs_refresh(self.workspace.id));
+        let refresh = record
+            .as_ref()
+            .map_or(config.refresh, |record| record.refresh(self.workspace.id, config.refresh));
         let proposal = record.and_then(|mut record| record.roots.workspaces.remove(name));
         if proposal.is_some() {
             self.settings =
@@ -248,7 +249,7 @@ impl Draft<'_> {
             .terraform_version
             .as_ref()
             .is_none_or(|version| plan.is_some_and(|plan| version.to_string() == plan.terraform_version));
-        if self.is_plain(must_refresh) && has_same_engine && proposal != Some(Proposal::Deleted) {
+        if self.is_plain(refresh) && has_same_engine && proposal != Some(Proposal::Deleted) {
             let retried = Retried {
                 run: self.asked.id,
                 workspace: self.workspace.id,
@@ -260,12 +261,12 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Whether the run has default plan options. Only such runs may update push and pull request statuses.
-    fn is_plain(&self, must_refresh: bool) -> bool {
+    /// Whether the run has default plan options, and at least this refresh. Only such runs may update push and pull request statuses.
+    fn is_plain(&self, least: Refresh) -> bool {
         let RunRequest { options, destroy, .. } = &self.request;
         !destroy
             && options.plan
-                == PlanOptions { refresh: must_refresh || options.plan.refresh, ..PlanOptions::default() }
+                == PlanOptions { refresh: options.plan.refresh.max(least), ..PlanOptions::default() }
             && options.exclude_addrs.is_empty()
             && options.variables.is_empty()
     }
@@ -276,7 +277,7 @@ impl Draft<'_> {
             return Ok(());
         };
         let is_pushed = commit.revision.as_ref().is_some_and(|revision| revision.arrival != Arrival::Initial);
-        if !is_pushed || commit.was_outdated || self.request.plan_only || !self.is_plain(true) {
+        if !is_pushed || commit.was_outdated || self.request.plan_only || !self.is_plain(Refresh::Full) {
             return Ok(());
         }
         let (store, id) = (&self.context.store, self.workspace.id);

@@ -81,9 +81,6 @@ pub(crate) async fn plan(
     if let Target::Agent(name) = target {
         notes += &note(name);
     }
-    if !run.options.plan.refresh {
-        notes += "Not refreshed: changes made outside Terraform are not shown\n";
-    }
     let module_login = Box::pin(module_login::offer(context, run, &settings, &mut notes)).await?;
     notes.extend(ignored_variables(&settings));
     let state = context.store.current_state(workspace.id).await?;
@@ -94,6 +91,7 @@ pub(crate) async fn plan(
         setup,
         configuration,
         arguments: plan_arguments(run),
+        refresh: run.options.plan.refresh,
         force_unlock: run.options.force_unlock.clone(),
         state_edit: run.options.state_edit.as_deref().cloned(),
         generate_configuration: run.options.generate_configuration,

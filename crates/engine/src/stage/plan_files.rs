@@ -7,7 +7,7 @@ use std::path::Path;
 
 use futures::future::{OptionFuture, try_join};
 use lifecycle::id::StateVersionId;
-use lifecycle::{PlanOutcome, Stage};
+use lifecycle::{PlanOutcome, Refresh, Stage};
 use review::{Summary, stored_diff};
 use store::{Digest, PlanSummary, Run};
 
@@ -30,6 +30,7 @@ pub(super) struct Plan {
     generated_configuration: bool,
     plain_variables: Option<Digest>,
     engine: Option<versions::Engine>,
+    refresh: Refresh,
 }
 
 impl Plan {
@@ -60,6 +61,7 @@ impl Plan {
             destroys_all: self.file.destroys_all,
             terraform_version: self.file.terraform_version.clone(),
             engine: self.engine,
+            refresh: Some(self.refresh),
         }
     }
 }
@@ -105,6 +107,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
     Ok(Plan {
         file,
         engine: context.settings.of_run(run).await?.map(|settings| context.settings.engine_of(&settings)),
+        refresh: runner::refresh::used(run_dir, run.options.plan.refresh, run.facts.destroy)?,
         digest: plan.digest,
         json: json.digest,
         masked_json: keep(masked).await?,

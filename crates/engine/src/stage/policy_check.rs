@@ -7,7 +7,7 @@ use std::time::Duration;
 use config::{PolicySetConfig, PolicySource};
 use executor::{Spec, Step};
 use lifecycle::baseline::PolicySets;
-use lifecycle::{Event, PolicyOutcome, Stage, State};
+use lifecycle::{Event, PolicyOutcome, Refresh, Stage, State};
 use policy::{CheckRequest, Parameter, PolicyReport, SetRequest, SetSettings};
 use runner::Ended;
 use serde_json::{Map, Value, json};
@@ -184,7 +184,9 @@ fn run_input(
         "message": run.options.message,
         "commit_sha": commit,
         "is_destroy": run.facts.destroy,
-        "refresh": plan.refresh,
+        // A policy that demands a refresh must not pass one that it does not know of.
+        "refresh": run.refresh().is_full(),
+        "minimal_refresh": run.refresh() == Refresh::Minimal,
         "refresh_only": plan.refresh_only,
         "replace_addrs": some(&plan.replace_addrs),
         "speculative": run.facts.plan_only,

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use lifecycle::id::RunId;
-use lifecycle::{RunCause, State};
+use lifecycle::{Refresh, RunCause, State};
 use review::{Difference, Fingerprint};
 use store::{Cause, Digest, ReviewComparison, Run};
 use watcher_rules::{Closed, PullRequest};
@@ -21,7 +21,7 @@ const MAX_DIFFERENCES: usize = 50;
 struct Reviewed {
     run: RunId,
     json: Digest,
-    is_refreshed: bool,
+    refresh: Refresh,
     /// Set if the plan contains secrets.
     masked_json: Option<Digest>,
 }
@@ -115,7 +115,7 @@ async fn compare_with(
                 pull_request,
                 others,
                 run,
-                was_unrefreshed: !reviewed.is_refreshed,
+                refresh: reviewed.refresh,
                 difference_count: 0,
                 differences,
             }));
@@ -147,7 +147,7 @@ async fn compare_with(
         pull_request: last.link.clone(),
         others: others.iter().map(|record| record.link.number).collect(),
         run: plan.run,
-        was_unrefreshed: plans.iter().any(|plan| !plan.is_refreshed),
+        refresh: plans.iter().map(|plan| plan.refresh).min().unwrap_or_default(),
         difference_count,
         differences,
     }))
@@ -178,7 +178,7 @@ async fn reviewed_plans(
         Some(Reviewed {
             run: run.id,
             json: plan.plan_json?,
-            is_refreshed: run.options.plan.refresh,
+            refresh: run.refresh(),
             masked_json: plan.masked_plan_json,
         })
     });

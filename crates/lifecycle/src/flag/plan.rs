@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 
 use super::record::{Concern, Flag, Kind};
+use crate::Refresh;
 use crate::id::RunId;
 use crate::revision::Provenance;
 use crate::undo::Undone;
@@ -32,6 +33,8 @@ pub struct Planned {
     pub undoes: Option<Undone>,
     /// Whether it was asked to replace or target resources.
     pub names_resources: bool,
+    /// Which resources it has read.
+    pub refresh: Refresh,
     /// The names of its own variables.
     pub variables: Vec<String>,
     /// Where its code came from.
@@ -109,7 +112,9 @@ impl Flag {
         // Variables can hide a change. An apply with them raises a flag of its own.
         let shows_source = is_of_source && (plan.variables.is_empty() || plan.is_new_upload);
         match (self.kind.concern(), success) {
-            (Concern::State, _) | (Concern::Hotfix, Success::Applied) => true,
+            // The doubt is whether the state describes the real resources.
+            (Concern::State, _) => plan.refresh.is_full(),
+            (Concern::Hotfix, Success::Applied) => true,
             (Concern::Hotfix, Success::NoChanges) => shows_source,
             (Concern::Source, _) if plan.seq < self.seq => false,
             (Concern::Source, Success::Applied) => is_of_source,
@@ -186,6 +191,17 @@ mod tests {
         assert_eq!(passed(&with("bob", "size")), [Kind::Variables, Kind::RoutineVariables]);
         assert_eq!(passed(&with("bob", "colour")), []);
         assert_eq!(passed(&with("ada", "size")), []);
+    }
+
+    #[test]
+    fn only_a_full_refresh_settles_a_doubt_about_the_state() {
+        for refresh in [Refresh::Skipped, Refresh::Minimal, Refresh::Full] {
+            let plan = Planned { refresh, ..plan("ada", false) };
+            for success in [Success::Applied, Success::NoChanges] {
+                assert_eq!(flag(Kind::IncompleteApply).is_ended_by(&plan, success), refresh.is_full());
+                assert!(flag(Kind::Stopped).is_ended_by(&plan, success));
+            }
+        }
     }
 
     #[test]

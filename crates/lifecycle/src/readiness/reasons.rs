@@ -37,10 +37,11 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
     // Last, because what is wrong with this very plan matters more.
     all.extend(flags_of_code);
     all.extend(upstream_flags(workspace, run, plan));
-    all.extend(plan.review.filter(|review| !review.matches).map(|review| Reason::DiffersFromReview {
-        number: review.number,
-        was_unrefreshed: review.was_unrefreshed,
-    }));
+    all.extend(
+        plan.review
+            .filter(|review| !review.matches)
+            .map(|review| Reason::DiffersFromReview { number: review.number, refresh: review.refresh }),
+    );
     let controls = with_warnings(&run.controls, &all);
     let unmet = controls.unmet(&run.approvals).map(Box::new).map(Reason::Unapproved);
     all.splice(after_authorization..after_authorization, unmet);

@@ -14,7 +14,7 @@ use crate::queue::Entry;
 use crate::revision::{Arrival, Revision};
 use crate::rollout;
 use crate::slots::SlotUsage;
-use crate::{Facts, RunCause};
+use crate::{Facts, Refresh, RunCause};
 
 /// What the runs of one workspace have in common.
 #[derive(Debug, Clone, Default)]
@@ -243,8 +243,8 @@ pub struct Review {
     pub number: u64,
     /// Whether both plans do the same.
     pub matches: bool,
-    /// Whether the pull request's plan skipped the refresh.
-    pub was_unrefreshed: bool,
+    /// The refresh of the pull request's plan.
+    pub refresh: Refresh,
 }
 
 /// What users decided about an upload.

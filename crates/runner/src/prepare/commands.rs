@@ -10,6 +10,7 @@ use lifecycle::state_edit::StateEdit;
 
 use super::subcommand::{Subcommand, fails_after_forgetting};
 use crate::job::{Plan, Setup};
+use crate::refresh;
 use crate::run_dir::RunDir;
 use crate::run_files::write_private_text;
 use crate::stage_settings::{Options, StageSettings};
@@ -127,6 +128,8 @@ impl Commands<'_> {
         let out = format!("-out={}", run_dir.plan().display());
         let mut plan = self.command(Subcommand::Plan, &["-input=false", "-detailed-exitcode", &out]);
         plan.arguments.extend(stages.options.plan.iter().cloned().chain(job.arguments.clone()));
+        plan.arguments
+            .extend(refresh::offered(job.refresh, &stages.terraform()).argument().map(str::to_owned));
         if job.generate_configuration {
             plan.arguments.push(format!("-generate-config-out={}", run_dir.generated().display()));
         }

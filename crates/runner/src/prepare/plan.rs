@@ -23,7 +23,7 @@ use crate::state_encryption::{DIFFERS, MAY_DIFFER};
 use crate::steps::{CHECK_ENCRYPTION, SHOW};
 use crate::terraform::preamble;
 use crate::workdir::Workdir;
-use crate::{checkouts, replacements};
+use crate::{checkouts, refresh, replacements};
 
 /// Builds the spec that fetches the configuration ahead of the plan.
 pub(super) async fn fetch(
@@ -75,6 +75,7 @@ pub(super) async fn plan(
             spec.steps.push(checkout::step(runner, &run_dir, &place, take, &plan.setup.access, owner).await?);
         }
     }
+    spec.preamble += &refresh::announce(&run_dir, plan, &terraform)?;
     spec.preamble += &plan.notes;
     spec.preamble.extend(plan.state_written_by.as_ref().and_then(|by| warning_about_state(&terraform, by)));
     let Ready { stages, scope, variables, warnings } =

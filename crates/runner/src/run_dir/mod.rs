@@ -296,6 +296,11 @@ impl RunDir {
         self.root.join("plan.json")
     }
 
+    /// The refresh that the engine was asked for, if the run wanted a minimal one.
+    pub(crate) fn refresh(&self) -> PathBuf {
+        self.root.join("refresh.json")
+    }
+
     /// The output of `terraform providers schema -json`.
     pub fn provider_schemas(&self) -> PathBuf {
         self.root.join("provider-schemas.json")

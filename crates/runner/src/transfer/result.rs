@@ -72,6 +72,7 @@ enum Output {
     PlanJson,
     ProviderSchemas,
     Generated,
+    Refresh,
     PulledState,
     PrintedState,
     Secrets,
@@ -84,6 +85,7 @@ impl Output {
             Self::PlanJson => run_dir.plan_json(),
             Self::ProviderSchemas => run_dir.provider_schemas(),
             Self::Generated => run_dir.generated(),
+            Self::Refresh => run_dir.refresh(),
             Self::PrintedState => run_dir.printed_state(),
             Self::PulledState => run_dir.pulled_state(),
             Self::Secrets => run_dir.secrets().join(secret_files::FROM_AGENT),
@@ -153,7 +155,13 @@ impl Executed {
                     .insert(Output::PrintedState, add(Outgoing::Bytes(state.into()), &run_dir.log(stage))?);
             }
         } else if result.ended.failure().is_none() {
-            outputs = &[Output::Plan, Output::PlanJson, Output::ProviderSchemas, Output::Generated];
+            outputs = &[
+                Output::Plan,
+                Output::PlanJson,
+                Output::ProviderSchemas,
+                Output::Generated,
+                Output::Refresh,
+            ];
             in_work.extend(root.map(|root| root.join(BACKEND_RECORD)));
             if let Some(json) = secrets_in_plan(run_dir)? {
                 result

@@ -24,7 +24,7 @@ pub(super) fn derive(run: &Data) -> Data {
         .chain(["replace_addrs", "target_addrs"])
         .map(|name| (name, null(run, name)))
         .collect();
-    for name in ["is_destroy", "refresh", "refresh_only", "speculative"] {
+    for name in ["is_destroy", "refresh", "minimal_refresh", "refresh_only", "speculative"] {
         members.push((name, or(run, name, Data::Bool(false))));
     }
     members.push(("variables", variables(run)));

@@ -16,7 +16,7 @@ use lifecycle::rollout::{Initiator, OrderedRun};
 use lifecycle::state_edit::StateEdit;
 use lifecycle::turns::Lane;
 use lifecycle::undo::Undone;
-use lifecycle::{Consent, Facts, PlanOptions, RunCause, RunVariable, Stage, State, queue};
+use lifecycle::{Consent, Facts, PlanOptions, Refresh, RunCause, RunVariable, Stage, State, queue};
 use serde::{Deserialize, Serialize};
 
 use super::run_results::{PlanSummary, PolicyCheckRecord};
@@ -187,6 +187,7 @@ impl Run {
             is_repair: self.options.state_edit.is_some(),
             undoes: self.options.undoes.as_deref().cloned(),
             names_resources: self.is_partial() || !self.options.plan.replace_addrs.is_empty(),
+            refresh: self.refresh(),
             variables: self.options.variable_names.clone(),
             provenance: self.provenance_with(basis),
             is_new_upload: basis.is_some_and(|basis| basis.is_new_upload),
@@ -269,6 +270,16 @@ impl Run {
         } else {
             recorded.or(current)
         }
+    }
+
+    /// Which resources its plan has read, or without a plan, is asked to read.
+    pub fn refresh(&self) -> Refresh {
+        self.plan.as_ref().and_then(|plan| plan.refresh).unwrap_or(self.options.plan.refresh)
+    }
+
+    /// As [`Self::refresh`], but `None` if only a plan can tell, because the engine may lack a minimal refresh.
+    pub fn known_refresh(&self) -> Option<Refresh> {
+        Some(self.refresh()).filter(|refresh| self.plan.is_some() || *refresh != Refresh::Minimal)
     }
 
     /// Whether its plan may leave out changes that the configuration calls for.

@@ -1,10 +1,10 @@
 //! The results of a run's plan and policy check.
 
-use lifecycle::PolicyOutcome;
 use lifecycle::approvals::Approvals;
 use lifecycle::baseline::Basis;
 use lifecycle::id::StateVersionId;
 use lifecycle::inputs::Input;
+use lifecycle::{PolicyOutcome, Refresh};
 use serde::{Deserialize, Serialize};
 
 use super::vcs::ReviewComparison;
@@ -79,6 +79,9 @@ pub struct PlanSummary {
     /// The engine that created the plan; `None` for a plan of an earlier release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<versions::Engine>,
+    /// Which resources it has read; `None` for a plan of an earlier release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refresh: Option<Refresh>,
 }
 
 impl PlanSummary {

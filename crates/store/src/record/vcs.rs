@@ -1,6 +1,7 @@
 //! VCS metadata of runs, configuration versions and workspaces.
 
 use lifecycle::id::{self, OAuthClientId, RunId};
+use lifecycle::refresh::{Refresh, as_unrefreshed};
 use lifecycle::revision::Revision;
 use review::Difference;
 use serde::{Deserialize, Serialize};
@@ -120,9 +121,10 @@ pub struct ReviewComparison {
     pub others: Vec<u64>,
     /// The speculative run of the last merged pull request.
     pub run: RunId,
-    /// Whether a reviewed plan skipped the refresh, so that changes made outside Terraform may explain a difference.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub was_unrefreshed: bool,
+    /// The least refresh of the reviewed plans. Unless it is full, changes made outside Terraform may explain a difference.
+    #[serde(rename = "was-unrefreshed", with = "as_unrefreshed")]
+    #[serde(default, skip_serializing_if = "Refresh::is_full")]
+    pub refresh: Refresh,
     /// How many addresses differ.
     pub difference_count: usize,
     /// The first few differences.

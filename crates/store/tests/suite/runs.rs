@@ -5,8 +5,8 @@ use std::time::Duration;
 use jiff::SignedDuration;
 use lifecycle::id::{RunEventId, RunId, WorkspaceId};
 use lifecycle::{
-    Event, Execution, Facts, Illegal, PlanOptions, PlanOutcome, PolicyOutcome, Rule, RunVariable, Stage,
-    State, Work,
+    Event, Execution, Facts, Illegal, PlanOptions, PlanOutcome, PolicyOutcome, Refresh, Rule, RunVariable,
+    Stage, State, Work,
 };
 use store::{
     Actor, Cancel, Change, ConfigurationPurpose, Digest, Error, Lock, NewConfigurationVersion, NewRun,
@@ -45,7 +45,7 @@ pub(crate) async fn run_round_trips_with_options(store: Store) {
             deleted_in: None,
             message: "größer; -- 'quoted' \u{0} \n".into(),
             plan: PlanOptions {
-                refresh: false,
+                refresh: Refresh::Minimal,
                 refresh_only: true,
                 target_addrs: vec!["module.a[\"x\"].terraform_data.b".into()],
                 replace_addrs: vec!["terraform_data.c".into(), "terraform_data.d".into()],
@@ -209,6 +209,7 @@ pub(crate) async fn run_updates_accumulate(store: Store) {
     assert_eq!((run.version, run.updated_at, run.state_changed_at), (3, at(3), at(3)));
     let plan = PlanSummary {
         engine: None,
+        refresh: None,
         provider_schemas: None,
         state: None,
         generated_configuration: false,

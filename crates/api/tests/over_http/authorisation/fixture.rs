@@ -82,6 +82,7 @@ impl Fixture {
         let version = store.put_configuration_version(configuration, uploaded, now).await.unwrap();
         let plan = PlanSummary {
             engine: None,
+            refresh: None,
             additions: 1,
             destructions: 0,
             plan_digest: blob.digest,

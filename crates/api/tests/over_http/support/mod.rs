@@ -311,6 +311,7 @@ impl Seeding {
 pub fn plan_with_changes(json: store::Digest) -> PlanSummary {
     PlanSummary {
         engine: None,
+        refresh: None,
         provider_schemas: None,
         state: None,
         generated_configuration: false,

@@ -15,7 +15,7 @@ use lifecycle::readiness::{
     WorkspaceSnapshot,
 };
 use lifecycle::revision::{Arrival, Revision};
-use lifecycle::{Consent, State, Work, rollout};
+use lifecycle::{Consent, Refresh, State, Work, rollout};
 
 use super::{FULL, PLANNING, entry, flag, id, lock, unblocked};
 
@@ -202,7 +202,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
                 Some(Revision { sha: "2".into(), previous: None, arrival: Arrival::Push });
         }
         ReasonKind::DiffersFromReview => {
-            plan.review = Some(Review { number: 7, matches: false, was_unrefreshed: false })
+            plan.review = Some(Review { number: 7, matches: false, refresh: Refresh::Full })
         }
     }
     // An undo has code that its workspace has succeeded with, and that is meant to be old.

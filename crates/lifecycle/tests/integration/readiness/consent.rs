@@ -4,7 +4,7 @@ use lifecycle::confirmation::Reason;
 use lifecycle::consent::{AutoApplySettings, Decision, Requester};
 use lifecycle::flag::Kind;
 use lifecycle::readiness::{self, PlanSnapshot, Review, Upload};
-use lifecycle::{Consent, RunCause, State};
+use lifecycle::{Consent, Refresh, RunCause, State};
 
 use super::{flag, unblocked};
 
@@ -66,13 +66,13 @@ fn matching_review_replaces_only_auto_apply_setting() {
         workspace.flags.extend(restored.then(|| flag(Kind::Restored)));
         let plan = run.plan.as_mut().unwrap();
         (plan.review, plan.destroys_all) =
-            (Some(Review { number: 7, matches, was_unrefreshed: false }), destroys_all);
+            (Some(Review { number: 7, matches, refresh: Refresh::Full }), destroys_all);
         readiness::of(&workspace, &run).confirmations
     };
     assert_eq!(check(false, true, false, false), []);
     assert_eq!(
         check(true, false, false, false),
-        [Reason::NotReviewed, Reason::DiffersFromReview { number: 7, was_unrefreshed: false }]
+        [Reason::NotReviewed, Reason::DiffersFromReview { number: 7, refresh: Refresh::Full }]
     );
     assert_eq!(check(false, true, true, false), [Reason::Destroys]);
     assert_eq!(
