@@ -152,6 +152,43 @@ def test_a_refusal_of_one_pull_request_is_reported_there(daemon, forge, status, 
     wait_for("no warning", lambda: "were refused" not in forge.comments_of(number)[0])
 
 
+@pytest.mark.parametrize("forge", [GitHub, GitLab], indirect=True)
+def test_locked_conversations_are_no_outage_but_a_token_that_cannot_comment_is(daemon, forge):
+    def is_comment(method, path):
+        return method != "GET" and ("/comments" in path or "/notes" in path)
+
+    def checks():
+        return [path for _, path, status in forge.answered if path.endswith("/0") and status == 404]
+
+    watch(daemon, "dev", forge.clone_url)
+    start(daemon, forge)
+    locked = 403, {}, "Unable to create comment because issue is locked."
+    forge.fault = lambda method, path: method == "POST" and is_comment(method, path) and locked
+    heads = [forge.open(size, {"envs/dev/main.tf": root(size)})[1] for size in ("large", "huge")]
+    daemon.cli("vcs", "sync")
+    for head in heads:
+        await_status(forge, head, "success")
+    wait_for("a check of the permission for each", lambda: len(checks()) >= 2)
+    wait_for("the reason", lambda: "is locked" in daemon.cli("vcs", "explain", "dev").stdout)
+    assert interruptions(daemon) == {}
+
+    forge.fault = lambda method, path: is_comment(method, path) and (403, {}, "Resource not accessible")
+    forge.open("third", {"envs/dev/main.tf": root("tiny")})
+    daemon.cli("vcs", "sync")
+    assert "not accessible" in wait_for("the interruption", lambda: interruptions(daemon))["dev"]["reason"]
+
+
+@pytest.mark.parametrize("forge", [GitLab], indirect=True)
+def test_a_protected_source_branch_is_no_outage(daemon, forge):
+    watch(daemon, "dev", forge.clone_url)
+    start(daemon, forge)
+    number, head = forge.open("release", {"envs/dev/main.tf": root("large")})
+    forge.fault = lambda method, path: path.endswith(f"/statuses/{head}") and (403, {}, "Forbidden")
+    daemon.cli("vcs", "sync")
+    await_comment(forge.comments_of, number, "because they were refused")
+    assert interruptions(daemon) == {}
+
+
 def outage(method):
     return method == "POST" and (401, {}, "Expired")
 

@@ -208,6 +208,57 @@ def test_hidden_edits_apps_and_late_commands_are_refused(team):
 
 
 @pytest.mark.parametrize("team", STUBS, indirect=True)
+def test_a_failed_check_for_edits_is_repeated_or_named(team):
+    number, run = waiting(team)
+    stub = team.forge.stub
+    # GitLab is asked only about a note that has changed, as by a reaction.
+    later = datetime.now(UTC) + timedelta(hours=1)
+
+    def fail(error, headers):
+        stub.fault = lambda method, path: path == "/api/graphql" and (200, headers, {"errors": [error]})
+
+    def limit(until):
+        fail(
+            {"type": "RATE_LIMITED"},
+            {"x-ratelimit-remaining": 0, "x-ratelimit-reset": int(until.timestamp())},
+        )
+
+    def await_cause(text):
+        team.daemon.cli("vcs", "sync")
+        wait_for(text, lambda: text in team.daemon.cli("vcs", "explain", "staging").stdout)
+
+    fail({"type": "FORBIDDEN"}, {})
+    assert "returned an error" in team.say(number, ADA, "signalbox apply", updated_at=later)
+
+    fail({"message": "Timeout on Note.id"}, {})
+    stub.comment(number, ADA, "signalbox apply", updated_at=later)
+    await_cause("Timeout on Note.id")
+    assert "There is no option" in team.say(number, ADA, "signalbox apply -p staging")
+    limit(datetime.now(UTC) + timedelta(seconds=5))
+    await_cause("rate limit is exhausted")
+    stub.fault = lambda method, path: None
+    assert "Confirmed 1 workspace." in team.await_reply(number, 2)
+    run.ends("Applied")
+
+    limit(later)
+    assert "rate limit is exhausted until" in team.say(number, ADA, "signalbox help", updated_at=later)
+
+
+@pytest.mark.parametrize("team", ["gitlab"], indirect=True)
+def test_an_apply_waits_until_the_merge_can_be_read(team):
+    stub = team.forge.stub
+    number = team.open("change", {"envs/staging/main.tf": root("large")})
+    stub.fault = lambda method, path: path.endswith("/merge_requests") and (502, {}, "Bad Gateway")
+    team.forge.merge(number, "squash")
+    stub.comment(number, ADA, "signalbox apply")
+    stub.comment(number, ADA, "signalbox help")
+    team.daemon.cli("vcs", "sync", status=None)
+    assert "Write one of these" in wait_for("the first reply", lambda: team.replies(number))[0]
+    stub.fault = lambda method, path: None
+    assert "only merged code" not in team.await_reply(number, 1)
+
+
+@pytest.mark.parametrize("team", STUBS, indirect=True)
 def test_lost_reply_and_a_crash_repeat_nothing(team):
     (number, _), stub = waiting(team), team.forge.stub
     stub.fault = lambda method, path: (

@@ -113,11 +113,12 @@ impl Client {
         self.send_to(Request::Get, path).await?.json()
     }
 
-    /// Sends a GraphQL query with one variable, `$id`. Its errors come with the status 200, in the document.
+    /// Sends a GraphQL query with one variable, `$id`, and returns its complete `data`.
     pub(crate) async fn query(&self, query: &str, id: &str) -> Result<Value, Error> {
         let body = json!({ "query": query, "variables": { "id": id } });
         // Relative to the REST API's root, which is the host's own on github.com.
-        self.send_to(Request::Query(&body), "../graphql").await?.json()
+        let response = self.send_to(Request::Query(&body), "../graphql").await?;
+        self.transport.data_of(&response, &self.token(Purpose::Api).await?)
     }
 
     /// Sends a request to a path below the repository's own.

@@ -10,6 +10,15 @@ pub(crate) const MAX_COMMITS: usize = 250;
 /// GitHub's limit.
 const MAX_DESCRIPTION_CHARS: usize = 140;
 
+/// A kind of write, for which a forge grants a permission of its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Writing {
+    /// Commit statuses.
+    Statuses,
+    /// Comments. With the number of any pull request.
+    Comments(u64),
+}
+
 /// A pull request or merge request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PullRequest {

@@ -21,6 +21,14 @@ pub enum Error {
         /// The forge's explanation.
         message: String,
     },
+    /// The forge answered a GraphQL query with errors, or without what it asked for.
+    #[error("the forge did not answer a GraphQL query: {message}")]
+    Query {
+        /// The forge's explanation.
+        message: String,
+        /// Whether the same query will fail again until a setting changes.
+        is_permanent: bool,
+    },
     /// The response does not match the forge's API.
     #[error("unexpected response from the forge: {0}; check the connection's kind and URL")]
     Unexpected(String),
@@ -35,6 +43,12 @@ impl Error {
     /// Whether the forge refused the request, and will do so again until a setting changes.
     pub const fn is_permanent(&self) -> bool {
         matches!(self, Self::Status { status: status @ 300..=499, .. } if !matches!(status, 408 | 409 | 429))
+            || matches!(self, Self::Query { is_permanent: true, .. })
+    }
+
+    /// Whether the forge accepted the credentials and the repository's name, and refused what was asked.
+    pub const fn is_refusal(&self) -> bool {
+        self.is_permanent() && !matches!(self, Self::Status { status: 300..=399 | 401 | 405, .. })
     }
 }
 

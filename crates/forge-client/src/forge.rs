@@ -14,7 +14,7 @@ use webhooks::EgressPolicy;
 use crate::client::{Client, Login, Page};
 use crate::dialects::{self, Dialect};
 use crate::documents::{
-    Comment, Contributors, Permissions, PullRequest, PullRequestState, RecentPipelines, Status,
+    Comment, Contributors, Permissions, PullRequest, PullRequestState, RecentPipelines, Status, Writing,
 };
 use crate::error::{Error, or_absent};
 use crate::recent::Recent;
@@ -104,7 +104,7 @@ impl Forge {
         if let PullRequestState::Merged { commit: None, at } = found.state {
             let commit = self.dialect.merge_commit(&self.client, &found, at).await;
             // The merge itself must be reported even if, for example, its target branch is gone.
-            let commit = commit.or_else(|error| if error.is_permanent() { Ok(None) } else { Err(error) })?;
+            let commit = commit.or_else(|error| if error.is_refusal() { Ok(None) } else { Err(error) })?;
             found.state = PullRequestState::Merged { commit, at };
         }
         Ok(Some(found))
@@ -199,7 +199,7 @@ impl Forge {
             Login::Token(_) => self.dialect.can_report(&repository),
         };
         if can_report != Some(false) && matches!(self.client.login, Login::Token(_)) {
-            self.check_scope().await?;
+            self.check_permission(Writing::Statuses).await?;
         }
         let refused_branch = self.dialect.refused_branch(&self.client, &repository, branches).await?;
         let expires_at = match self.client.login {
@@ -216,9 +216,13 @@ impl Forge {
         })
     }
 
-    /// A token can allow less than its user's role, and not every kind can be inspected. This sets a status on a commit that
-    /// cannot exist: forges check the token before they look for the commit.
-    async fn check_scope(&self) -> Result<(), Error> {
+    /// Checks that the credentials allow this kind of write at all. A token can allow less than its user's role, and not every
+    /// kind can be inspected. So this writes to a commit or a comment that cannot exist, and sees whether the forge refuses the
+    /// token before it looks for that.
+    ///
+    /// # Errors
+    /// If the forge refuses the token, or does not answer.
+    pub async fn check_permission(&self, writing: Writing) -> Result<(), Error> {
         let status = Status {
             commit: &"0".repeat(40),
             reference: "HEAD",
@@ -227,9 +231,17 @@ impl Forge {
             outcome: &Outcome::new(StatusState::Pending, "Permission check"),
             url: "https://example.com",
         };
-        match self.set_status(status).await {
-            Err(Error::Status { status, .. }) if !self.dialect.refuses_token(status) => Ok(()),
-            other => other.map(drop),
+        let written = match writing {
+            Writing::Statuses => self.set_status(status).await.map(drop),
+            Writing::Comments(number) => self.edit_comment(number, 0, "Permission check").await,
+        };
+        let refuses_token = |status| match writing {
+            Writing::Statuses => self.dialect.refuses_token(status),
+            Writing::Comments(_) => status == 403,
+        };
+        match written {
+            Err(Error::Status { status, .. }) if !refuses_token(status) => Ok(()),
+            other => other,
         }
     }
 }

@@ -2,7 +2,8 @@
 //!
 //! Invariants:
 //! - Requests go only to the configured API URL. Redirects are followed only below it.
-//! - After a rate limit, no request is sent with that credential until the forge allows it.
+//! - After a rate limit, no request is sent with that credential until the forge allows it. A limit of the GraphQL API
+//!   pauses only queries.
 //! - Writes to GitHub with one credential are at least a second apart.
 //! - Errors contain no credentials.
 //!
@@ -13,6 +14,7 @@ mod dialects;
 mod documents;
 mod error;
 mod forge;
+mod graphql;
 mod quota;
 mod recent;
 mod tokens;
@@ -20,6 +22,7 @@ mod transport;
 
 pub use documents::{
     Comment, Contributors, MergeCommit, Permissions, PullRequest, PullRequestState, RecentPipelines, Status,
+    Writing,
 };
 pub use error::Error;
 pub use forge::Forge;

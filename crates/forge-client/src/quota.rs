@@ -34,10 +34,32 @@ struct Account {
 #[derive(Debug, Default)]
 pub(crate) struct Quota {
     is_paced: bool,
-    /// The end and the length of the last pause.
-    pause: Mutex<(Timestamp, SignedDuration)>,
-    /// When the most recent writes ended. Locked during a write.
-    writes: tokio::sync::Mutex<VecDeque<Instant>>,
+    /// The pause of all requests.
+    pub(crate) requests: Pause,
+    /// The pause of GraphQL queries, which have a limit of their own.
+    pub(crate) queries: Pause,
+    /// Locked during a write.
+    writes: tokio::sync::Mutex<Writes>,
+}
+
+/// The end and the length of the last pause.
+#[derive(Debug, Default)]
+pub(crate) struct Pause(Mutex<(Timestamp, SignedDuration)>);
+
+/// When writes ended.
+#[derive(Debug, Default)]
+struct Writes {
+    last: Option<Instant>,
+    /// The most recent ones that may have created content.
+    counted: VecDeque<Instant>,
+}
+
+/// The limit that a request counts towards.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Cost {
+    Read,
+    Query,
+    Write,
 }
 
 /// The backoff requested by a rate-limited response.
@@ -77,37 +99,54 @@ impl Quota {
         })
     }
 
-    /// Runs a request, unless the account is paused. A paced write waits for its turn.
+    /// Runs a request, unless the account is paused. A paced write waits for its turn. A refused one creates nothing, so that
+    /// its retries do not use up the hour's allowance.
     pub(crate) async fn spend<T>(
         &self,
-        is_write: bool,
+        cost: Cost,
         request: impl Future<Output = Result<T, Error>>,
+        is_refused: impl FnOnce(&T) -> bool,
     ) -> Result<T, Error> {
-        self.check()?;
-        if !(is_write && self.is_paced) {
+        self.requests.check()?;
+        if cost == Cost::Query {
+            self.queries.check()?;
+        }
+        if !(cost == Cost::Write && self.is_paced) {
             return request.await;
         }
         let mut writes = self.writes.lock().await;
-        if let Some(last) = writes.back() {
-            sleep_until(*last + WRITE_GAP).await;
+        if let Some(last) = writes.last {
+            sleep_until(last + WRITE_GAP).await;
         }
-        self.check()?;
+        self.requests.check()?;
         let response = request.await;
-        if writes.len() == MAX_WRITES {
-            writes.pop_front();
+        writes.last = Some(Instant::now());
+        if !response.as_ref().is_ok_and(is_refused) {
+            if writes.counted.len() == MAX_WRITES {
+                writes.counted.pop_front();
+            }
+            writes.counted.push_back(Instant::now());
         }
-        writes.push_back(Instant::now());
         response
     }
 
+    /// Returns how long it takes until the last hour has fewer paced writes than `allowance`.
+    pub(crate) fn write_delay(&self, allowance: usize) -> Duration {
+        let Ok(writes) = self.writes.try_lock() else { return WRITE_GAP };
+        let oldest = writes.counted.len().checked_sub(allowance).and_then(|index| writes.counted.get(index));
+        oldest.map_or(Duration::ZERO, |oldest| HOUR.saturating_sub(oldest.elapsed()))
+    }
+}
+
+impl Pause {
     fn check(&self) -> Result<(), Error> {
-        let (until, _) = *lock(&self.pause);
+        let (until, _) = *lock(&self.0);
         if until > Timestamp::now() { Err(Error::RateLimited(until)) } else { Ok(()) }
     }
 
     /// Starts a pause, and returns its end.
-    pub(crate) fn pause(&self, limit: Limit, now: Timestamp) -> Timestamp {
-        let mut pause = lock(&self.pause);
+    pub(crate) fn start(&self, limit: Limit, now: Timestamp) -> Timestamp {
+        let mut pause = lock(&self.0);
         let (until, last) = *pause;
         let has_recurred = (until..until + DEFAULT_PAUSE).contains(&now);
         let length = match limit {
@@ -119,17 +158,10 @@ impl Quota {
         *pause = (until, last).max((now + length, length));
         pause.0
     }
-
-    /// Returns how long it takes until the last hour has fewer paced writes than `allowance`.
-    pub(crate) fn write_delay(&self, allowance: usize) -> Duration {
-        let Ok(writes) = self.writes.try_lock() else { return WRITE_GAP };
-        let oldest = writes.len().checked_sub(allowance).and_then(|index| writes.get(index));
-        oldest.map_or(Duration::ZERO, |oldest| HOUR.saturating_sub(oldest.elapsed()))
-    }
 }
 
 impl Limit {
-    /// GitHub also uses 403, and may name a secondary limit only in the message.
+    /// Reads a failed request. GitHub also uses 403, or 200 for a query, and may name a secondary limit only in the message.
     pub(crate) fn read(status: u16, headers: &HeaderMap, message: &str, now: Timestamp) -> Option<Self> {
         let number = |name: &str| headers.get(name)?.to_str().ok()?.parse::<i64>().ok();
         let until = |reset: i64| Self::Seconds(reset.saturating_sub(now.as_second()));
@@ -137,13 +169,13 @@ impl Limit {
         let exhausted = number("x-ratelimit-reset").filter(|_| number("x-ratelimit-remaining") == Some(0));
         let timed = retry_after.or(exhausted.map(until));
         let message = message.to_lowercase();
-        let is_named = ["rate limit", "abuse detection", "submitted too quickly"]
+        let is_named = ["rate limit", "rate_limit", "abuse detection", "submitted too quickly"]
             .iter()
             .any(|sign| message.contains(sign));
         match status {
             429 => timed.or(number("ratelimit-reset").map(until)).or(Some(Self::Unspecified)),
-            403 | 422 if is_named => timed.or(Some(Self::Unspecified)),
-            403 => timed,
+            200 | 403 | 422 if is_named => timed.or(Some(Self::Unspecified)),
+            200 | 403 => timed,
             503 => retry_after,
             _ => None,
         }
@@ -175,13 +207,15 @@ mod tests {
         assert_eq!(limit(403, &remaining("5"), "a secondary rate limit"), Some(Limit::Unspecified));
         assert_eq!(limit(403, &remaining("5"), "Forbidden"), None);
         assert_eq!(limit(403, &[("ratelimit-reset", "90")], ""), None);
+        assert_eq!(limit(200, &remaining("0"), ""), Some(Limit::Seconds(90)));
+        assert_eq!(limit(200, &remaining("5"), "NOT_FOUND"), None);
         assert_eq!(limit(404, &remaining("0"), ""), None);
     }
 
     #[test]
     fn recurring_limit_doubles_pause() {
-        let quota = Quota::default();
-        let end = |limit, now| quota.pause(limit, Timestamp::from_second(now).unwrap()).as_second();
+        let pause = Pause::default();
+        let end = |limit, now| pause.start(limit, Timestamp::from_second(now).unwrap()).as_second();
         assert_eq!(
             [1000, 1070, 1200, 2000].map(|now| end(Limit::Unspecified, now)),
             [1060, 1190, 1440, 2060]
@@ -195,12 +229,22 @@ mod tests {
         let (quota, began) = (Quota { is_paced: true, ..Quota::default() }, Instant::now());
         for _ in 0..400 {
             assert_eq!(quota.write_delay(400), Duration::ZERO);
-            for is_write in [true, false] {
-                quota.spend(is_write, async { Ok(()) }).await.unwrap();
+            for cost in [Cost::Write, Cost::Read] {
+                quota.spend(cost, async { Ok(()) }, |()| false).await.unwrap();
             }
         }
         assert_eq!(began.elapsed().as_secs(), 399);
         assert_eq!(began.elapsed() + quota.write_delay(400), HOUR);
         assert_eq!(quota.write_delay(1), HOUR);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn refused_writes_are_paced_but_leave_the_allowance() {
+        let quota = Quota { is_paced: true, ..Quota::default() };
+        let began = Instant::now();
+        for _ in 0..3 {
+            quota.spend(Cost::Write, async { Ok(()) }, |()| true).await.unwrap();
+        }
+        assert_eq!((began.elapsed().as_secs(), quota.write_delay(1)), (2, Duration::ZERO));
     }
 }

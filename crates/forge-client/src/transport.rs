@@ -13,7 +13,8 @@ use vcs_types::Secret;
 use webhooks::EgressPolicy;
 
 use crate::error::Error;
-use crate::quota::{Limit, Quota};
+use crate::graphql;
+use crate::quota::{Cost, Limit, Quota};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_RESPONSE_BYTES: usize = 32 << 20;
@@ -126,12 +127,21 @@ impl Transport {
             Request::Write(method, _) => method.as_str(),
             Request::Query(_) => "POST",
         };
-        let message: String =
-            response.explanation().replace(token.expose(), "***").chars().take(MAX_MESSAGE_CHARS).collect();
         Err(Error::Status {
             request: format!("{method} /{path}"),
             status: response.status.as_u16(),
-            message: text::escaped(&message),
+            message: quoted(&response.explanation(), token),
+        })
+    }
+
+    /// The data in the response to a query that was sent with `token`.
+    pub(crate) fn data_of(&self, response: &Response, token: &Secret) -> Result<Value, Error> {
+        graphql::data(response.json()?).map_err(|graphql::Failure { message, is_permanent }| {
+            let now = Timestamp::now();
+            match Limit::read(response.status.as_u16(), &response.headers, &message, now) {
+                Some(limit) => Error::RateLimited(self.quota.queries.start(limit, now)),
+                None => Error::Query { message: quoted(&message, token), is_permanent },
+            }
         })
     }
 
@@ -144,7 +154,13 @@ impl Transport {
             Request::Write(method, body) => http.request(method.clone(), url).json(body),
         };
         let builder = builder.bearer_auth(token.expose()).header(ACCEPT, "application/json");
-        self.quota.spend(matches!(request, Request::Write(..)), Box::pin(self.receive(builder))).await
+        let cost = match request {
+            Request::Get | Request::Revalidate(_) => Cost::Read,
+            Request::Query(_) => Cost::Query,
+            Request::Write(..) => Cost::Write,
+        };
+        let is_refused = |response: &Response| response.status.is_client_error();
+        self.quota.spend(cost, Box::pin(self.receive(builder)), is_refused).await
     }
 
     async fn receive(&self, request: reqwest::RequestBuilder) -> Result<Response, Error> {
@@ -163,10 +179,15 @@ impl Transport {
         if !status.is_success()
             && let Some(limit) = Limit::read(status.as_u16(), &response.headers, &response.explanation(), now)
         {
-            return Err(Error::RateLimited(self.quota.pause(limit, now)));
+            return Err(Error::RateLimited(self.quota.requests.start(limit, now)));
         }
         Ok(response)
     }
+}
+
+/// The forge's words, made safe for an error message.
+fn quoted(message: &str, token: &Secret) -> String {
+    text::escaped(&String::from_iter(message.replace(token.expose(), "***").chars().take(MAX_MESSAGE_CHARS)))
 }
 
 fn unreachable(error: reqwest::Error) -> Error {
@@ -209,6 +230,27 @@ mod tests {
         ] {
             assert_eq!(target(outside), None, "{outside}");
         }
+    }
+
+    #[tokio::test]
+    async fn limit_of_graphql_pauses_only_queries() {
+        let quota = Arc::new(Quota::default());
+        let transport = Transport::new(&"http://127.0.0.1/".parse().unwrap(), None, quota.clone());
+        let answer = |body: &str| {
+            let response = Response {
+                status: StatusCode::OK,
+                headers: HeaderMap::new(),
+                body: body.into(),
+                moved_to: None,
+            };
+            transport.data_of(&response, &Secret::new("hunter2").unwrap())
+        };
+        let is_allowed = async |cost| quota.spend(cost, async { Ok(()) }, |()| false).await.is_ok();
+        let failure = Error::Query { message: "Timeout for ***".into(), is_permanent: false };
+        assert_eq!(answer(r#"{"errors":[{"message":"Timeout for hunter2"}]}"#), Err(failure));
+        assert!(is_allowed(Cost::Query).await);
+        assert!(matches!(answer(r#"{"errors":[{"type":"RATE_LIMIT"}]}"#), Err(Error::RateLimited(_))));
+        assert!(!is_allowed(Cost::Query).await && is_allowed(Cost::Write).await);
     }
 
     #[test]

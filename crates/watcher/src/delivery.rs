@@ -126,7 +126,7 @@ impl Reporter {
         &self.refused
     }
 
-    /// Like [`Self::error`], without those refusals, and those that concern only one pull request. Its comment reports them.
+    /// Like [`Self::error`], without those refusals, and those that concern only one pull request.
     pub(crate) fn outage(&self) -> Option<&forge_client::Error> {
         self.pipelines.outage().or(self.retries.outage())
     }
@@ -255,7 +255,11 @@ impl Reporter {
                 Ok(())
             }
             Err(Error::Forge(error)) if !matches!(error, forge_client::Error::RateLimited(_)) => {
-                self.retries.failed(report, &error, Instant::now().into_std());
+                let lacks_permission = match self.retries.permission_in_doubt(report, &error) {
+                    Some(writing) => of.forge.check_permission(writing).await.is_err(),
+                    None => false,
+                };
+                self.retries.failed(report, &error, lacks_permission, Instant::now().into_std());
                 self.failures_in_a_row = if error.is_permanent() { 0 } else { self.failures_in_a_row + 1 };
                 if self.failures_in_a_row < MAX_FAILURES { Ok(()) } else { Err(error.into()) }
             }
@@ -304,7 +308,7 @@ async fn unsent_replies<'a>(
             name,
             commit: String::new(),
             kind: Kind::Comment,
-            place: Place::Reply,
+            place: Place::Conversation(reply.number),
         };
         if retries.refused_since(&report).is_some()
             && now.duration_since(reply.at).unsigned_abs() > REFUSED_RETENTION
@@ -343,7 +347,7 @@ async fn outdated_comments<'a>(
                 name,
                 commit: record.head.clone(),
                 kind: Kind::Comment,
-                place: Place::PullRequest,
+                place: Place::Conversation(record.link.number),
             };
             outdated.push((report, Write::Comment(record, known)));
         }

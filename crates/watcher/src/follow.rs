@@ -218,10 +218,11 @@ async fn reconcile_loop(
 /// Reads comments after each listing, in a separate loop, because a command waits for another listing.
 async fn command_loop(watcher: &Watcher, key: &str, live: &Live, has_listed: &Notify) {
     let (context, mut pinned_for, mut failures) = (&watcher.context, Weak::new(), 0);
+    let mut retry_at = None;
     loop {
         tokio::select! {
             () = has_listed.notified() => {}
-            () = reached((failures > 0).then(|| Instant::now() + FETCH_BACKOFF.pause(failures))) => {}
+            () = reached(retry_at.take()) => {}
         }
         let (registry, config) = (context.repositories().latest(), Arc::downgrade(&context.config()));
         let Some(repository) = registry.repositories.get(key) else { return };
@@ -233,6 +234,11 @@ async fn command_loop(watcher: &Watcher, key: &str, live: &Live, has_listed: &No
                 context.repositories().linked_users(repository, of.forge).await.map(|_| pinned_for = config);
         }
         failures = if result.is_ok() { 0 } else { failures + 1 };
+        retry_at = result.as_ref().err().map(|error| match error {
+            Error::Forge(error) if error.is_permanent() => Instant::now() + FETCH_BACKOFF.pause(failures),
+            // A command may be waiting, and it expires.
+            error => Instant::now() + outage_pause(context, error, failures),
+        });
         let error = result.err().map(|error| error.to_string());
         if live.command_error.send_replace(error.clone()) != error {
             log(repository, "read commands in comments", error.as_deref());

@@ -8,7 +8,6 @@ use store::Digest;
 use tokio::time::Instant;
 use vcs_types::Pipeline;
 use watcher_rules::PullRequest;
-use watcher_rules::outbox::Place;
 use watcher_rules::outbox::retry_pause;
 
 use crate::pull_requests::PullRequests;
@@ -128,14 +127,14 @@ impl HeadPipelines {
 
     /// Like [`Self::error`], without refusals, as by a private fork. A token that may read no merge request fails the listing.
     pub(crate) fn outage(&self) -> Option<&forge_client::Error> {
-        let general = self.failures().filter(|(_, error)| !Place::Fork.is_own_fault(error));
+        let general = self.failures().filter(|(_, error)| !error.is_refusal());
         general.min_by_key(|(number, _)| *number).map(|(_, error)| error)
     }
 
     /// Whether the forge refuses to name the merge request's pipeline.
     pub(crate) fn refuses(&self, number: u64) -> bool {
         let failure = self.lookups.get(&number).and_then(|lookup| lookup.failure.as_ref());
-        failure.is_some_and(|(_, error)| Place::Fork.is_own_fault(error))
+        failure.is_some_and(|(_, error)| error.is_refusal())
     }
 
     fn failures(&self) -> impl Iterator<Item = (u64, &forge_client::Error)> {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use change_impact::Tree;
-use forge_client::{Comment, Forge, PullRequest, Status};
+use forge_client::{Comment, Forge, PullRequest, Status, Writing};
 use git_mirror::{Access, Mirror};
 use jiff::Timestamp;
 use vcs_types::{Connection, Pipeline, Refs, Secret};
@@ -253,6 +253,10 @@ pub trait ForgeApi: Send + Sync {
     async fn recent_pipelines(&self) -> Result<forge_client::RecentPipelines, forge_client::Error> {
         Ok(forge_client::RecentPipelines::default())
     }
+    /// See [`Forge::check_permission`].
+    async fn check_permission(&self, _writing: Writing) -> Result<(), forge_client::Error> {
+        Ok(())
+    }
     /// See [`Forge::forget_git_login`].
     async fn forget_git_login(&self);
     /// See [`Forge::open_pull_requests`].
@@ -316,6 +320,10 @@ impl ForgeApi for Forge {
 
     async fn account_id(&self, login: &str) -> Result<Option<i64>, forge_client::Error> {
         Self::account_id(self, login).await
+    }
+
+    async fn check_permission(&self, writing: Writing) -> Result<(), forge_client::Error> {
+        Self::check_permission(self, writing).await
     }
 
     async fn forget_git_login(&self) {

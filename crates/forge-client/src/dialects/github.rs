@@ -15,6 +15,7 @@ use super::pulls::{self, Committer};
 use crate::client::{Client, Page, Paging};
 use crate::documents::{Comment, Contributors, PullRequest, RecentPipelines, Status, commit};
 use crate::error::{Error, or_absent};
+use crate::graphql;
 use crate::transport::Response;
 
 #[derive(Clone, Deserialize)]
@@ -116,9 +117,7 @@ impl Dialect for GitHub {
     /// The times of the REST API are in seconds, so they can hide an edit.
     async fn is_original(&self, client: &Client, comment: &Comment) -> Result<bool, Error> {
         let query = "query($id: ID!) { node(id: $id) { ... on IssueComment { lastEditedAt } } }";
-        let document = client.query(query, &comment.node).await?;
-        Ok(document.get("errors").is_none()
-            && document["data"]["node"].get("lastEditedAt").is_some_and(Value::is_null))
+        graphql::is_null(&client.query(query, &comment.node).await?["node"], "lastEditedAt")
     }
 
     fn can_report(&self, repository: &Value) -> Option<bool> {

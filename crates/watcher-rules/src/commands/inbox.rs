@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use store::{Digest, Tracked};
 use vcs_types::command::{Command, Mistake};
 
-use super::reply::{MAX_AGE, Refused, heading};
+use super::reply::{Refused, heading};
 use crate::comment::marker;
 
 /// Each listing reaches back at least this far, because forges publish comments late and out of order.
@@ -64,11 +64,6 @@ impl Tracked for Reply {
     fn name(&self) -> String {
         self.to.to_string()
     }
-}
-
-/// Whether a command is new enough to be carried out. On GitLab, an owner can date a comment in the future.
-pub fn is_recent(comment: &Comment, now: Timestamp) -> bool {
-    now.duration_since(comment.created_at).abs() <= MAX_AGE
 }
 
 impl Inbox {
@@ -208,11 +203,5 @@ mod tests {
         assert!(!is_answered(0, 1, Some(Refused::Chatter)));
         assert!(is_answered(1, 1, Some(Refused::Unlinked)) && !is_answered(2, 1, Some(Refused::Unlinked)));
         assert!(is_answered(3, 2, Some(Refused::Unlinked)) && is_answered(4, 1, None));
-    }
-
-    #[test]
-    fn old_and_future_commands_are_not_recent() {
-        let recent = [-16, -15, 0, 16].map(|at| is_recent(&comment(1, at, ""), minute(0)));
-        assert_eq!(recent, [false, true, true, false]);
     }
 }

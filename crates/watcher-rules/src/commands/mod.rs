@@ -3,7 +3,9 @@
 mod cover;
 mod inbox;
 mod reply;
+mod validity;
 
 pub use cover::{Cover, Uncovered};
-pub use inbox::{Inbox, Reply, is_recent};
+pub use inbox::{Inbox, Reply};
 pub use reply::{Answer, Refused, Verdict};
+pub use validity::Validity;

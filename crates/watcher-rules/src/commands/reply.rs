@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use forge_client::Comment;
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 use vcs_types::command::Mistake;
 
 use super::cover::Uncovered;
@@ -45,8 +45,12 @@ pub enum Refused {
     NoAccounts,
     /// An app wrote it.
     ByProxy,
-    /// It was edited, or the forge cannot say.
+    /// It was edited.
     Edited,
+    /// The forge does not say whether it was edited, or did not in time.
+    Unchecked,
+    /// The forge will not say so before this time, when the command has expired.
+    RateLimited(Timestamp),
     /// It was read too late.
     TooOld,
     /// The pull request has no record.
@@ -243,9 +247,15 @@ impl Refused {
                                `user` block. Until then, your commands in this pull request get no further reply."
                 .to_owned(),
             Self::ByProxy => "An app wrote this comment in your name. Write the command yourself.".to_owned(),
-            Self::Edited => "The comment was edited, or the forge cannot tell that it was not. Other people can edit your \
-                             comments, so write the command in a new one."
+            Self::Edited => "The comment was edited. Other people can edit your comments, so write the command in a new one.".to_owned(),
+            Self::Unchecked => "The forge returned an error when Signalbox checked this comment for edits. Comment again, or use the web UI. \
+                                If this repeats, an operator can find the error in the daemon's log."
                 .to_owned(),
+            Self::RateLimited(until) => format!(
+                "The forge's rate limit is exhausted until {}, so Signalbox cannot check this comment for edits. Comment again after that, \
+                 or use the web UI.",
+                text::time::exact(*until)
+            ),
             Self::TooOld => format!(
                 "A command is valid for {} minutes, and Signalbox did not read this one in time. If you still want it, comment again. \
                  If this repeats, an operator must add comments to the webhook's events, or shorten `poll_interval`.",

@@ -33,8 +33,7 @@ impl Change<'_> {
         let place = match pipeline {
             _ if self.status.is_push_status() => Place::Push,
             Some(Pipeline { fork: Some(_), .. }) => Place::Fork,
-            Some(Pipeline { id: Some(_), .. }) => Place::Pipeline,
-            _ => Place::PullRequest,
+            _ => Place::Head,
         };
         Report { name: self.status.name(), commit: commit.clone(), scope, kind: self.kind, place }
     }

@@ -54,36 +54,17 @@ pub struct Report {
     pub place: Place,
 }
 
-/// Where a report is written, which decides what a refusal says about the other reports.
+/// Where a report is written. A refusal concerns only that place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Place {
     /// On a pushed commit.
     Push,
-    /// On a pull request, or its head.
-    PullRequest,
-    /// In a merge request's CI pipeline.
-    Pipeline,
+    /// On a pull request's head, or in its pipeline.
+    Head,
     /// In the project of a fork.
     Fork,
-    /// In a conversation that may have been locked or deleted since its command.
-    Reply,
-}
-
-impl Place {
-    /// Whether the error concerns only the report's pull request, and not the connection or its permissions.
-    ///
-    /// GitHub answers 422 once a commit has 1,000 statuses. GitLab answers 400 for a pipeline that cannot take a job, and 404 for
-    /// one that is archived. A token has no rights in a fork.
-    pub fn is_own_fault(self, error: &forge_client::Error) -> bool {
-        let statuses: &[u16] = match self {
-            Self::Push => &[],
-            Self::PullRequest => &[400, 422],
-            Self::Pipeline => &[400, 404, 422],
-            Self::Fork => &[400, 403, 404, 422],
-            Self::Reply => &[400, 403, 404, 410, 422],
-        };
-        statuses.iter().any(|status| error.has_status(*status))
-    }
+    /// In the conversation of the pull request with this number.
+    Conversation(u64),
 }
 
 /// Remembers when each commit first needed a report.

@@ -2,13 +2,17 @@
 //!
 //! A transient failure delays only its own report. Permanently refused reports share one timer, and are probed
 //! round-robin, so their cost does not grow with their number.
+//!
+//! A refusal concerns the place that was written to, whatever the forge's reason: a locked conversation, a protected branch, a
+//! commit with too many statuses. It concerns the repository only if the credentials may not write that kind of report at all.
 
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 use async_util::Backoff;
+use forge_client::Writing;
 
-use super::order::{Kind, Place, Report};
+use super::order::{Place, Report};
 
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(30) };
 /// The number of failures after which a report moves to the back of the queue.
@@ -45,28 +49,17 @@ enum Concerns {
     Repository,
     /// The workspaces of the pushes whose statuses are refused, as on a protected branch.
     Pushes,
-    /// One pull request. With the report's kind and commit.
-    PullRequest(Kind, String),
+    /// The statuses of the pull request with this head.
+    Head(String),
+    /// The comments of one pull request.
+    Conversation,
 }
 
 impl Failure {
-    fn record(
-        all: &mut HashMap<String, Self>,
-        key: &str,
-        report: &Report,
-        error: &forge_client::Error,
-        now: Instant,
-    ) {
-        let (count, first) = all.get(key).map_or((0, now), |old| (old.count, old.first));
-        let concerns = match report.place {
-            Place::Push if error.is_permanent() && !error.has_status(401) => Concerns::Pushes,
-            place if place.is_own_fault(error) => Concerns::PullRequest(report.kind, report.commit.clone()),
-            _ => Concerns::Repository,
-        };
-        all.insert(
-            key.to_owned(),
-            Self { count: count + 1, first, last: now, error: error.clone(), concerns },
-        );
+    /// Counts this failure as a repetition of the one under `key`, if there is one.
+    fn record(self, all: &mut HashMap<String, Self>, key: &str) {
+        let repeated = |old: &Self| Self { count: old.count + 1, first: old.first, ..self.clone() };
+        all.insert(key.to_owned(), all.get(key).map_or_else(|| self.clone(), repeated));
     }
 }
 
@@ -120,17 +113,44 @@ impl Retries {
         self.refusals.remove(&report.scope);
     }
 
-    /// Records a failure.
-    pub fn failed(&mut self, report: &Report, error: &forge_client::Error, now: Instant) {
+    /// The permission whose lack would explain this error, unless the same error is known to concern only the report's place.
+    /// A token is not expected to have any in a fork.
+    pub fn permission_in_doubt(&self, report: &Report, error: &forge_client::Error) -> Option<Writing> {
+        let is_known =
+            |failure: &Failure| failure.error == *error && failure.concerns != Concerns::Repository;
+        let is_in_doubt = (error.has_status(403) || error.has_status(404))
+            && !self.failures.get(&report.name).is_some_and(is_known);
+        match report.place {
+            Place::Head if is_in_doubt => Some(Writing::Statuses),
+            Place::Conversation(number) if is_in_doubt => Some(Writing::Comments(number)),
+            _ => None,
+        }
+    }
+
+    /// Records a failure. `lacks_permission` is whether the forge denies the [permission in doubt](Self::permission_in_doubt).
+    pub fn failed(
+        &mut self,
+        report: &Report,
+        error: &forge_client::Error,
+        lacks_permission: bool,
+        now: Instant,
+    ) {
         let was_probe = self.refused_since(report).is_some();
         if was_probe || (error.is_permanent() && self.refusals.is_empty()) {
             self.failed_probes = if was_probe { self.failed_probes + 1 } else { 1 };
             self.next_probe = Some(now + retry_pause(self.failed_probes));
         }
-        Failure::record(&mut self.failures, &report.name, report, error, now);
+        let concerns = match report.place {
+            _ if lacks_permission || !error.is_refusal() => Concerns::Repository,
+            Place::Push => Concerns::Pushes,
+            Place::Head | Place::Fork => Concerns::Head(report.commit.clone()),
+            Place::Conversation(_) => Concerns::Conversation,
+        };
+        let failure = Failure { count: 1, first: now, last: now, error: error.clone(), concerns };
         if was_probe || error.is_permanent() {
-            Failure::record(&mut self.refusals, &report.scope, report, error, now);
+            failure.clone().record(&mut self.refusals, &report.scope);
         }
+        failure.record(&mut self.failures, &report.name);
     }
 
     /// The error of the report that has been failing for the longest.
@@ -153,8 +173,7 @@ impl Retries {
 
     /// Whether the forge refuses a status of this head, for a reason that concerns only its pull request.
     pub fn refuses(&self, head: &str) -> bool {
-        let is_status = |failure: &&Failure| matches!(&failure.concerns, Concerns::PullRequest(kind, commit) if *kind != Kind::Comment && commit == head);
-        self.oldest(is_status).is_some()
+        self.oldest(|failure| matches!(&failure.concerns, Concerns::Head(commit) if commit == head)).is_some()
     }
 
     fn oldest(&self, counts: impl Fn(&&Failure) -> bool) -> Option<&forge_client::Error> {
@@ -165,6 +184,7 @@ impl Retries {
 
 #[cfg(test)]
 mod tests {
+    use super::super::order::Kind;
     use super::*;
 
     fn report(name: &str, scope: &str) -> Report {
@@ -185,13 +205,13 @@ mod tests {
     fn refused_scopes_share_retry_timer() {
         let (mut retries, mut now) = (Retries::default(), Instant::now());
         let all = [report("a", "main"), report("b", "main"), report("c", "release")];
-        retries.failed(&all[0], &error(403), now);
-        retries.failed(&all[2], &error(403), now);
+        retries.failed(&all[0], &error(403), false, now);
+        retries.failed(&all[2], &error(403), false, now);
         for (name, seconds) in [("b", 1), ("c", 2), ("a", 4), ("c", 8), ("b", 16), ("c", 30), ("a", 30)] {
             let probe = retries.probe(all.iter()).unwrap();
             assert_eq!((probe.name.as_str(), retries.delay(probe, now).as_secs()), (name, seconds));
             now += Duration::from_secs(seconds);
-            retries.failed(probe, &error(403), now);
+            retries.failed(probe, &error(403), false, now);
         }
         assert!(retries.delay(&report("d", "topic"), now).is_zero());
         assert!(retries.delay(&Report { kind: Kind::Summary, ..report("e", "main") }, now).is_zero());
@@ -201,35 +221,44 @@ mod tests {
 
     #[test]
     fn refusal_of_one_pull_request_hides_no_outage() {
-        let of = |place| Report { commit: "head".to_owned(), place, ..report("a", "topic") };
-        let cases = [
-            (Place::Fork, 403, true),
-            (Place::Pipeline, 404, true),
-            (Place::Pipeline, 400, true),
-            (Place::PullRequest, 422, true),
-            (Place::Fork, 401, false),
-            (Place::Fork, 502, false),
-            (Place::Pipeline, 403, false),
-            (Place::PullRequest, 404, false),
-            (Place::Push, 401, false),
-        ];
-        for (place, status, is_own) in cases {
-            let (mut retries, now) = (Retries::default(), Instant::now());
-            retries.failed(&of(place), &error(status), now);
-            assert_eq!(
-                (retries.refuses("head"), retries.outage().is_none()),
-                (is_own, is_own),
-                "{place:?} {status}"
-            );
-            retries.failed(&report("b", "main"), &error(500), now + Duration::from_secs(1));
-            assert_eq!(retries.outage(), Some(&error(if is_own { 500 } else { status })));
+        let refusals = [400, 403, 404, 410, 422, 423].map(|status| (status, true));
+        let others = [301, 401, 405, 502].map(|status| (status, false));
+        for place in [Place::Head, Place::Fork, Place::Conversation(1)] {
+            for (status, is_own) in refusals.into_iter().chain(others) {
+                let mut retries = Retries::default();
+                let now = Instant::now();
+                let refused = Report { commit: "head".to_owned(), place, ..report("a", "topic") };
+                retries.failed(&refused, &error(status), false, now);
+                assert_eq!(retries.outage().is_none(), is_own, "{place:?} {status}");
+                assert_eq!(retries.refuses("head"), is_own && place != Place::Conversation(1));
+                retries.failed(&report("b", "main"), &error(500), false, now + Duration::from_secs(1));
+                assert_eq!(retries.outage(), Some(&error(if is_own { 500 } else { status })));
+            }
+        }
+    }
+
+    #[test]
+    fn missing_permission_is_an_outage_until_it_is_granted() {
+        for (place, writing) in
+            [(Place::Head, Writing::Statuses), (Place::Conversation(7), Writing::Comments(7))]
+        {
+            let mut retries = Retries::default();
+            let refused = Report { place, ..report("a", "topic") };
+            assert_eq!(retries.permission_in_doubt(&refused, &error(422)), None);
+            for lacks_permission in [true, true, false] {
+                assert_eq!(retries.permission_in_doubt(&refused, &error(403)), Some(writing));
+                retries.failed(&refused, &error(403), lacks_permission, Instant::now());
+                assert_eq!(retries.outage().is_some(), lacks_permission);
+            }
+            assert_eq!(retries.permission_in_doubt(&refused, &error(403)), None);
+            assert_eq!(retries.permission_in_doubt(&refused, &error(404)), Some(writing));
         }
     }
 
     #[test]
     fn refused_push_concerns_only_its_branch() {
         let mut retries = Retries::default();
-        retries.failed(&report("a", "main"), &error(403), Instant::now());
+        retries.failed(&report("a", "main"), &error(403), false, Instant::now());
         let refusals = [report("a", "main"), report("b", "main"), report("c", "release")];
         assert_eq!(refusals.map(|report| retries.refusal_of_push(&report).is_some()), [true, true, false]);
         assert_eq!((retries.outage(), retries.error()), (None, Some(&error(403))));
@@ -239,7 +268,7 @@ mod tests {
     fn other_failures_delay_only_their_report() {
         for status in [409, 422, 502] {
             let (mut retries, now) = (Retries::default(), Instant::now());
-            retries.failed(&report("a", "main"), &error(status), now);
+            retries.failed(&report("a", "main"), &error(status), false, now);
             assert_eq!(["a", "b"].map(|name| retries.delay(&report(name, "main"), now).as_secs()), [1, 0]);
         }
     }

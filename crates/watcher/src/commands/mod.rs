@@ -11,7 +11,7 @@ use engine::repositories::Error;
 use forge_client::Comment;
 use store::{AuditEvent, AuditResource, Tracked as _};
 use vcs_types::command::{Command, Mistake};
-use watcher_rules::commands::{Answer, Inbox, Refused, Reply, is_recent};
+use watcher_rules::commands::{Answer, Inbox, Refused, Reply, Validity};
 use watcher_rules::{PostedComment, PullRequest};
 
 use crate::Watcher;
@@ -29,7 +29,8 @@ struct Order<'a> {
     record: &'a PullRequest,
 }
 
-/// Handles the new commands. Only one task of a repository may call this.
+/// Handles the new commands. One that a failure leaves undecided stays unread, and delays no other. Only one task of a repository
+/// may call this.
 pub(crate) async fn read(watcher: &Watcher, of: &PullRequests<'_>) -> Result<(), Error> {
     let (store, key, now) = (of.context.store(), &of.repository.key, of.context.now());
     let stored = store.tracked::<Inbox>(key).await?.pop();
@@ -53,20 +54,28 @@ pub(crate) async fn read(watcher: &Watcher, of: &PullRequests<'_>) -> Result<(),
     let unread = inbox.unread(&listed, now);
     if !unread.is_empty() {
         let users = match of.context.repositories().linked_users(of.repository, of.forge).await {
-            Err(Error::Forge(error)) if error.is_permanent() => None,
+            Err(Error::Forge(error)) if error.is_refusal() => None,
             users => Some(users?),
         };
-        let mut has_listed = false;
+        let mut listing = None;
+        let mut failure = None;
         for (comment, command) in unread {
-            let accepted = accept(of, users.as_ref(), comment, command).await?;
-            let record = match accepted {
-                Ok((_, Command::Plan { .. } | Command::Apply { .. })) => {
-                    current_record(of, comment.number, &mut has_listed).await?
-                }
-                _ => None,
+            let prepared = async {
+                let accepted = accept(of, users.as_ref(), comment, command).await?;
+                let record = match &accepted {
+                    Ok((_, command @ (Command::Plan { .. } | Command::Apply { .. }))) => {
+                        current_record(of, comment.number, command, &mut listing).await?
+                    }
+                    _ => None,
+                };
+                Ok::<_, Error>((accepted, record))
             };
-            handle(watcher, of, &mut inbox, comment, accepted, record).await?;
+            match prepared.await {
+                Ok((accepted, record)) => handle(watcher, of, &mut inbox, comment, accepted, record).await?,
+                Err(error) => failure = failure.or(Some(error)),
+            }
         }
+        failure.map_or(Ok(()), Err)?;
     }
     let before = inbox.clone();
     inbox.finish(now);
@@ -93,34 +102,50 @@ async fn accept<'a>(
         (None, Ok(_)) => Err(Refused::Unlinked),
         (_, Err(mistake)) => Err(Refused::Mistake(mistake)),
         _ if comment.is_by_proxy => Err(Refused::ByProxy),
-        _ if !is_recent(comment, of.context.now()) => Err(Refused::TooOld),
-        (Some(user), Ok(command)) => match of.forge.is_original(comment).await {
-            Ok(true) => Ok((user, command)),
-            Err(error) if !error.is_permanent() => return Err(error.into()),
-            Ok(false) | Err(_) => Err(Refused::Edited),
-        },
+        (Some(user), Ok(command)) => {
+            let is_original = of.forge.is_original(comment).await;
+            let error = is_original.as_ref().err().map(ToString::to_string);
+            match Validity::of(comment, is_original, of.context.now()) {
+                Validity::Valid => Ok((user, command)),
+                Validity::Undecided(error) => return Err(error.into()),
+                Validity::Refused(why) => {
+                    if let Some(error) = error {
+                        tracing::warn!(comment = comment.id, error, "cannot check a command for edits");
+                    }
+                    Err(why)
+                }
+            }
+        }
     })
 }
 
-/// A merge or a push may have come between the last listing and the command.
+/// A merge or a push may have come between the last listing and the command. `listing` is the result of the one that all new
+/// commands share.
 async fn current_record(
     of: &PullRequests<'_>,
     number: u64,
-    has_listed: &mut bool,
+    command: &Command,
+    listing: &mut Option<Result<(), String>>,
 ) -> Result<Option<PullRequest>, Error> {
     let is_merged =
         |record: &PullRequest| record.closed.as_ref().is_some_and(|closed| closed.merged_as.is_some());
-    if !of.one(number).await?.as_ref().is_some_and(is_merged) && !std::mem::replace(has_listed, true) {
-        // If this fails, the reply has older facts.
-        let _ = of.repository.live.listings.complete(LISTING_TIME_LIMIT).await;
+    if !of.one(number).await?.as_ref().is_some_and(is_merged) && listing.is_none() {
+        *listing = Some(of.repository.live.listings.complete(LISTING_TIME_LIMIT).await);
     }
     if of.one(number).await?.is_none() {
         match of.adopt(number).await {
-            Err(Error::Forge(error)) if error.is_permanent() => {}
+            Err(Error::Forge(error)) if error.is_refusal() => {}
             adopted => adopted?,
         }
     }
-    Ok(of.one(number).await?)
+    let record = of.one(number).await?;
+    match (command, listing) {
+        // Older facts would refuse it as not merged.
+        (Command::Apply { .. }, Some(Err(why))) if !record.as_ref().is_some_and(is_merged) => {
+            Err(Error::Other(why.clone()))
+        }
+        _ => Ok(record),
+    }
 }
 
 async fn handle(

@@ -69,7 +69,8 @@ class Stub(ThreadingHTTPServer):
         self.comments: dict[int, Document] = {}
         # (commit, context) -> (state, description)
         self.latest: dict[tuple[str, str], tuple[str, str]] = {}
-        # Called with the method and path. It may return a status, headers and a message to send instead.
+        # Called with the method and path. It may return a status, headers and a message or a whole document
+        # to send instead.
         self.fault: Callable[[str, str], Any] = lambda method, path: None
         # Statuses with which to answer the next writes after carrying them out.
         self.lost_responses: list[int] = []
@@ -278,7 +279,7 @@ class Stub(ThreadingHTTPServer):
     def _answer(self, method: str, path: str, query_text: str, token: str, body: Any) -> Response:
         if fault := self.fault(method, path):
             status, headers, message = (*fault, "injected")[:3]
-            return status, {"message": message}, headers
+            return status, message if isinstance(message, dict) else {"message": message}, headers
         if self.is_renamed and path.startswith(self.root):
             target = f"{self.url}{self.api_prefix}{path.replace(self.root, self.root_by_id)}?{query_text}"
             return self.redirect(method, target.rstrip("?"))

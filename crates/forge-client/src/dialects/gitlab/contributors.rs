@@ -20,8 +20,11 @@ pub(super) async fn of(client: &Client, commit: &str) -> Result<Option<Contribut
         let all = found.get_or_insert_default();
         all.add(author.and_then(|account| account.id));
         let id = format!("gid://gitlab/MergeRequest/{}", id.unwrap_or_default());
-        let document = or_absent(client.query(QUERY, &id).await)?;
-        add_commits(all, &document["data"]["mergeRequest"], |address| client.is_own_address(address));
+        let data = match client.query(QUERY, &id).await {
+            Err(error) if error.is_refusal() => Value::Null,
+            data => data?,
+        };
+        add_commits(all, &data["mergeRequest"], |address| client.is_own_address(address));
     }
     Ok(found)
 }

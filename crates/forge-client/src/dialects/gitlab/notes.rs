@@ -2,11 +2,11 @@
 
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
-use serde_json::Value;
 
 use crate::client::{Client, Page};
 use crate::documents::Comment;
-use crate::error::{Error, or_absent};
+use crate::error::Error;
+use crate::graphql;
 
 /// `after` is a date in the server's time zone, and excludes that day.
 const DATE_MARGIN: SignedDuration = SignedDuration::from_hours(48);
@@ -70,7 +70,5 @@ pub(super) async fn is_original(client: &Client, comment: &Comment) -> Result<bo
         return Ok(true);
     }
     let query = "query($id: NoteID!) { note(id: $id) { lastEditedBy { id } } }";
-    let document = or_absent(client.query(query, &comment.node).await)?;
-    Ok(document.get("errors").is_none()
-        && document["data"]["note"].get("lastEditedBy").is_some_and(Value::is_null))
+    graphql::is_null(&client.query(query, &comment.node).await?["note"], "lastEditedBy")
 }
