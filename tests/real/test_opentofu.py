@@ -1,9 +1,13 @@
 """Features that only OpenTofu has."""
 
+import hashlib
 from contextlib import closing
 
 from harness.agent import Machine
 from harness.aws import STATE_BUCKET
+from harness.servers import PASSWORD, Postgres
+from harness.tools import TOOLS
+from harness.util import execute
 
 TWO = 'resource "terraform_data" "a" {}\nresource "terraform_data" "b" {}\n'
 ENCRYPTED = """
@@ -55,6 +59,45 @@ def test_a_tofu_file_shadows_the_backend(daemon, moto):
         assert daemon.apply(name).show()["error"] is None
         daemon.run(name).expect("No Changes")
         assert moto.client("s3").list_objects_v2(Bucket=STATE_BUCKET)["KeyCount"] == objects
+
+
+def test_each_table_of_the_pg_backend_is_a_state(daemon, tmp_path):
+    def error(name):
+        return daemon.run(name).expect("Plan Errored").show()["error"]
+
+    def forget_table():
+        """Restarts the daemon with a binding of `own` that names no table."""
+        parts = ("pg", "default", "$PGHOST=127.0.0.1", f"$PGPORT={postgres.port}", "$PGDATABASE=postgres")
+        identity = "\0".join((*parts, "schema_name=terraform_remote_state"))
+        statement = f"""
+            UPDATE workspaces SET backend_fingerprint = '{hashlib.sha256(identity.encode()).hexdigest()}',
+            backend_description = replace(backend_description, ', table_name own', '') WHERE name = 'own'
+        """
+        daemon.stop()
+        execute(TOOLS / "sqlite/bin/sqlite3", daemon.data_dir / "signalbox.db", statement)
+        daemon.serve()
+
+    (tmp_path / "postgres").mkdir()
+    with closing(Postgres(tmp_path / "postgres")) as postgres:
+        environment = {"PGHOST": "127.0.0.1", "PGPORT": str(postgres.port), "PGDATABASE": "postgres"}
+        environment |= {"PGUSER": "test", "PGPASSWORD": PASSWORD, "PGSSLMODE": "disable"}
+        files = {"main.tf": 'terraform {\nbackend "pg" {}\n}\noutput "name" { value = "db" }\n' + TWO}
+        daemon.workspace("usual", files, engine="tofu", environment=environment)
+        daemon.workspace("copy", files, engine="tofu", environment=environment | {"PG_TABLE_NAME": "own"})
+        for name in ("own", "other"):
+            table = {"table_name": name, "index_name": f"{name}_by_name"}
+            daemon.workspace(name, files, engine="tofu", environment=environment, backend_config=table)
+        daemon.start()
+        daemon.apply("own")
+        assert "belongs to another workspace (own)" in error("copy")
+
+        forget_table()
+        assert "may belong to another workspace (own)" in error("copy")
+        daemon.run("own").expect("No Changes")
+        assert daemon.outputs("own") == {"name": "db"}
+        assert "belongs to another workspace (own)" in error("copy")
+        for name in ("usual", "other"):
+            assert daemon.apply(name).show()["error"] is None
 
 
 def test_encrypted_state(daemon, tofu):

@@ -58,6 +58,9 @@ pub struct Root {
     /// A digest of the server that has this location, if the repository names one, such as an S3 endpoint.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub server: Option<String>,
+    /// A digest of the table, partition or the like that has this location, unless that is the default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<String>,
 }
 
 impl Root {

@@ -192,6 +192,7 @@ fn root(
             .chain(deleted.map(|path| RootId { directory: text(path), ..RootId::default() }))
             .collect(),
         server: location::server(workspace),
+        namespace: location::namespace(workspace),
         location: Location::digest(workspace).filter(|_| options.backend_config.is_empty()),
     }
 }

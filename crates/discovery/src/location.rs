@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use module_reader::Backend;
+use module_reader::{Backend, Namespace};
 use source_fetch::Survey;
 
 use crate::blocks::id_of;
@@ -52,6 +52,13 @@ pub(crate) fn server(workspace: &Workspace) -> Option<String> {
     (!values.is_empty()).then(|| config::Root::location_digest(&values.join(" ")))
 }
 
+/// A digest of the namespaces that a workspace's backend selects, unless they are the default.
+pub(crate) fn namespace(workspace: &Workspace) -> Option<String> {
+    let namespaces = Location::of(workspace)?.namespaces;
+    let values = Vec::from_iter(namespaces.iter().map(|one| format!("{}={}", one.name, one.value)));
+    (!values.is_empty()).then(|| config::Root::location_digest(&values.join(" ")))
+}
+
 /// Returns the location arguments that a backend lacks, including those with defaults, which a script may override.
 pub(crate) fn missing(backend: &Backend) -> Vec<&'static str> {
     let (name, container) = arguments(&backend.kind);
@@ -64,6 +71,8 @@ pub(crate) struct Location {
     name: String,
     /// The container arguments, such as the bucket. `None` marks an unknown one.
     container: Vec<Option<String>>,
+    /// Those other than the default.
+    namespaces: Vec<Namespace>,
 }
 
 impl Location {
@@ -89,6 +98,7 @@ impl Location {
         Some(Self {
             name,
             container: container.iter().map(|name| backend.text(name).map(Into::into)).collect(),
+            namespaces: backend.other_namespaces(workspace),
         })
     }
 
@@ -105,7 +115,8 @@ impl Location {
         Self::new(&backend, selected, &workspace.directory)
     }
 
-    /// Identifies a state in an external backend, if all of its location is known.
+    /// Identifies a state in an external backend, if all of its location is known. The digest is stored, and omits the
+    /// [`server`] and the [`namespace`].
     pub(crate) fn digest(workspace: &Workspace) -> Option<String> {
         let backend = workspace.backend.as_ref().filter(|backend| !backend.is_cloud())?;
         let is_external = backend.kind != "local" || backend.text("path")?.starts_with('/');
@@ -150,9 +161,13 @@ impl Locations {
             None => Box::new(named.values()),
             known => Box::new(named.get(&known).into_iter().chain(named.get(&None))),
         };
-        let mut matches = candidates.flatten().filter(|(_, location)| location.may_be(wanted));
-        let (index, _) = matches.next()?;
-        matches.next().is_none().then_some(*index)
+        let mut matches =
+            Vec::from_iter(candidates.flatten().filter(|(_, location)| location.may_be(wanted)));
+        // The environment can select a namespace too, so one only decides between several.
+        if matches.len() > 1 {
+            matches.retain(|(_, location)| location.namespaces == wanted.namespaces);
+        }
+        if let [(index, _)] = matches[..] { Some(*index) } else { None }
     }
 }
 

@@ -14,7 +14,7 @@ mod source;
 mod states;
 mod variables;
 
-pub use backend::{Backend, UnknownBackend, backend};
+pub use backend::{Backend, Namespace, S3_ENDPOINT, UnknownBackend, backend, namespaces};
 pub use file::ModuleFile;
 pub use instance::{Arguments, Instance, instance};
 pub use paths::{MODULE_DIRECTORY, PathKind, PathUse, paths, template_ignores_read_errors};

@@ -10,7 +10,7 @@ use crate::summary::generated_code;
 use crate::unit::Input;
 
 /// The arguments of backends that locate a state.
-const LOCATING: [&str; 11] = [
+const LOCATING: [&str; 12] = [
     "address",
     "bucket",
     "container_name",
@@ -21,6 +21,7 @@ const LOCATING: [&str; 11] = [
     "schema_name",
     "secret_suffix",
     "storage_account_name",
+    "table_name",
     "workspace_key_prefix",
 ];
 /// Each input costs one more evaluation.

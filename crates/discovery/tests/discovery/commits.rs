@@ -247,6 +247,15 @@ fn one_key_on_two_servers_is_two_states() {
 }
 
 #[test]
+fn one_key_in_two_partitions_is_two_states() {
+    let of = |region: &str| s3("app").replace("bucket", &format!("region = \"{region}\"\n bucket"));
+    let with =
+        |other: &str| Branch::with(&[("live/a/main.tf", &of("cn-north-1")), ("live/b/main.tf", &of(other))]);
+    with("eu-west-1").has(&["p-a live/a", "p-b live/b"]);
+    with("cn-northwest-1").has(&[]).says("same state location");
+}
+
+#[test]
 fn environment_without_a_backend_file_never_gets_the_default_state() {
     let files = [
         ("live/app/dev.tfvars", ""),

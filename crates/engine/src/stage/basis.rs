@@ -48,6 +48,13 @@ pub(super) async fn of_plan(
     if settings.source.is_some() && !is_from_source(run) {
         describe_reused_configuration(context, run, &selection, &mut basis).await?;
     }
+    // The baseline may lack the location's namespaces. Without this option, the binding refuses a move to another one.
+    if let Some(Target::Backend(location)) = &target
+        && location.broad != location.exact.fingerprint
+        && !run.options.allow_new_state
+    {
+        basis.respelled.push(location.broad.to_string());
+    }
     if let Some((digest, values)) = target.map(location) {
         basis.fingerprints.values.insert(digest.clone(), values);
         basis.fingerprints.location = Some(digest);
@@ -68,8 +75,8 @@ fn location(target: Target) -> (String, Values) {
     match target {
         Target::Daemon(name) => fingerprints::of_terraform_workspace(&name),
         Target::Backend(location) => {
-            let values = fingerprints::named([("the backend", format!("({})", location.description))]);
-            (location.fingerprint.to_string(), values)
+            let values = fingerprints::named([("the backend", format!("({})", location.exact.description))]);
+            (location.exact.fingerprint.to_string(), values)
         }
     }
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use lifecycle::id::WorkspaceId;
 use serde::Deserialize;
 use source_fetch::{DetectedStorage, FetchReport};
-use store::{BackendLocation, Run, Store, Workspace};
+use store::{Run, Store, Workspace};
 
-use super::location::Backend;
+use super::location::{Backend, Location};
 use lifecycle::StageError;
 use runner::run_files::read_json;
 use runner::{Mask, Workdir};
@@ -17,7 +17,7 @@ use runner::{Mask, Workdir};
 pub(crate) enum Target {
     /// The daemon's stored state, under this Terraform workspace name.
     Daemon(String),
-    Backend(BackendLocation),
+    Backend(Location),
 }
 
 impl Target {
@@ -77,9 +77,11 @@ impl Target {
             }
             Self::Backend(location) => location,
         };
-        let now = &location.description;
+        let now = &location.exact.description;
+        let is_refined = bound.backend.as_ref().is_some_and(|before| location.refines(before));
         match bound.backend {
-            Some(before) if before.fingerprint == location.fingerprint => return Ok(()),
+            _ if is_refined => {}
+            Some(before) if before.fingerprint == location.exact.fingerprint => return Ok(()),
             Some(before) if !run.options.allow_new_state => {
                 return Err(StageError::Permanent(format!(
                     "the backend location changed from ({}) to ({now}); restore the backend settings, or migrate the state \
@@ -89,21 +91,47 @@ impl Target {
             }
             _ => {}
         }
-        let owner = if claim {
-            store.claim_backend(workspace.id, location.clone()).await?
-        } else {
-            store.other_owner(workspace.id, &location).await?
+        if let Some(owner) = possible_owner(store, workspace.id, &location).await? {
+            return Err(StageError::Permanent(format!(
+                "the backend location ({now}) may belong to another workspace ({}), whose table, partition or region is not \
+                 recorded; if its state is elsewhere, finish a run there that applies or has no changes, which records that",
+                name_for(store, owner, workspace).await?
+            )));
+        }
+        let owner = match (claim, is_refined) {
+            (true, true) => store.refine_backend(workspace.id, location.exact.clone()).await?,
+            (true, false) => store.claim_backend(workspace.id, location.exact.clone()).await?,
+            (false, _) => store.other_owner(workspace.id, location.exact.fingerprint).await?,
         };
         let Some(owner) = owner else { return Ok(()) };
-        let owner = store.workspace(owner).await?;
-        let name = if owner.organization == workspace.organization {
-            &owner.name
-        } else {
-            "in another organization"
-        };
         Err(StageError::Permanent(format!(
-            "the backend location ({now}) belongs to another workspace ({name}); give this workspace its own state with \
-             `backend_config` or `terraform_workspace`"
+            "the backend location ({now}) belongs to another workspace ({}); give this workspace its own state with \
+             `backend_config` or `terraform_workspace`",
+            name_for(store, owner, workspace).await?
         )))
     }
+}
+
+/// The other workspace that has the same names, in a namespace that may be the same.
+async fn possible_owner(
+    store: &Store,
+    id: WorkspaceId,
+    location: &Location,
+) -> Result<Option<WorkspaceId>, store::Error> {
+    if location.broad == location.exact.fingerprint {
+        return Ok(None);
+    }
+    let Some(owner) = store.other_owner(id, location.broad).await? else { return Ok(None) };
+    let bound = store.state_binding(owner).await?.backend;
+    Ok(bound.is_some_and(|bound| location.refines(&bound)).then_some(owner))
+}
+
+/// What the users of `reader` may be told about a location's owner.
+async fn name_for(store: &Store, owner: WorkspaceId, reader: &Workspace) -> Result<String, store::Error> {
+    let owner = store.workspace(owner).await?;
+    Ok(if owner.organization == reader.organization {
+        owner.name
+    } else {
+        "in another organization".to_owned()
+    })
 }

@@ -3,10 +3,38 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use module_reader::{Namespace, S3_ENDPOINT};
 use serde::Deserialize;
 use serde_json::Value;
 use store::{BackendLocation, Digest};
 use url::Url;
+
+/// In a description, this and the name precede the namespaces.
+const WORKSPACE: &str = "Terraform workspace";
+
+/// The location of a run's state.
+#[derive(Clone)]
+pub(crate) struct Location {
+    /// Only namespaces other than the default are part of its fingerprint.
+    pub(crate) exact: BackendLocation,
+    /// The fingerprint without any namespace.
+    pub(crate) broad: Digest,
+    namespaces: Vec<Namespace>,
+}
+
+impl Location {
+    /// Whether a binding has the same names, and does not say in which of this location's namespaces. It was stored without
+    /// them, or by a run whose settings did not show them, so it may be this location. Its description tells, because that
+    /// also lists the defaults.
+    pub(super) fn refines(&self, bound: &BackendLocation) -> bool {
+        let listed = bound.description.rsplit_once(WORKSPACE).map_or("", |(_, listed)| listed);
+        let is_listed = |one: &Namespace| listed.contains(&format!(", {} ", one.name));
+        let mut differences = self.namespaces.iter().filter(|one| !one.is_default);
+        bound.fingerprint == self.broad
+            && !self.namespaces.iter().all(is_listed)
+            && !differences.any(is_listed)
+    }
+}
 
 /// The backend as `terraform init` recorded it, with partial configuration merged in.
 #[derive(Debug, Deserialize)]
@@ -19,12 +47,7 @@ pub(super) struct Backend {
 /// The parts of a location. Each lists its sources in order of precedence: an argument, a `$VARIABLE` or an `=default`.
 /// Fingerprints are stored, so changing an existing row makes every such location look moved.
 fn parts(kind: &str, is_default_workspace: bool) -> &'static [&'static str] {
-    const S3: [&str; 4] = [
-        "bucket",
-        "key",
-        "endpoints/s3 endpoint $AWS_ENDPOINT_URL_S3 $AWS_S3_ENDPOINT $AWS_ENDPOINT_URL",
-        "workspace_key_prefix =env:",
-    ];
+    const S3: [&str; 4] = ["bucket", "key", S3_ENDPOINT, "workspace_key_prefix =env:"];
     match (kind, is_default_workspace) {
         ("s3", true) => &S3[..3],
         ("s3", false) => &S3,
@@ -66,7 +89,7 @@ impl Backend {
         workspace: &str,
         environment: &BTreeMap<String, String>,
         is_secret: impl Fn(&str) -> bool,
-    ) -> BackendLocation {
+    ) -> Location {
         let look_up = |source: &'static str| {
             let value = match source.split_at(1) {
                 ("$", name) => environment.get(name)?,
@@ -89,11 +112,31 @@ impl Backend {
             shown.push(format!("{name} {public:.200}"));
             identity.push(format!("{name}={value}"));
         }
-        shown.push(format!("Terraform workspace {workspace}"));
-        BackendLocation {
+        shown.push(format!("{WORKSPACE} {workspace}"));
+        let broad = Digest::of(identity.join("\0").as_bytes());
+        let namespaces = module_reader::namespaces(&self.r#type, workspace, |source| {
+            look_up(source).filter(|_| !self.ignores(source))
+        });
+        for Namespace { name, value, is_default } in &namespaces {
+            let public = if is_secret(value) { "(sensitive)" } else { value };
+            shown.push(format!("{name} {public:.200}"));
+            identity.extend((!is_default).then(|| format!("{name}={value}")));
+        }
+        let exact = BackendLocation {
             fingerprint: Digest::of(identity.join("\0").as_bytes()),
             description: text::escaped(&format!("{}: {}", self.r#type, shown.join(", "))),
-        }
+        };
+        Location { exact, broad, namespaces }
+    }
+
+    /// Whether a variable stands for an argument that this engine's backend lacks. The record lists unset arguments too.
+    fn ignores(&self, source: &str) -> bool {
+        let argument = match source {
+            "$PG_TABLE_NAME" => "table_name",
+            "$GOOGLE_BACKEND_UNIVERSE_DOMAIN" | "$GOOGLE_CLOUD_UNIVERSE_DOMAIN" => "universe_domain",
+            _ => return false,
+        };
+        self.config.get(argument).is_none()
     }
 
     fn normalized(&self, name: &str, value: &str) -> String {
@@ -124,10 +167,14 @@ mod tests {
 
     use super::*;
 
-    fn location(kind: &str, config: &Value, workspace: &str) -> BackendLocation {
-        let environment = [("TF_HTTP_ADDRESS".to_owned(), "https://host/a".to_owned())].into();
+    fn locate(kind: &str, config: &Value, workspace: &str, variables: &[(&str, &str)]) -> Location {
+        let environment = variables.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         Backend { r#type: kind.into(), config: config.clone() }
             .location(workspace, &environment, |value| value == "hunter2")
+    }
+
+    fn location(kind: &str, config: &Value, workspace: &str) -> BackendLocation {
+        locate(kind, config, workspace, &[("TF_HTTP_ADDRESS", "https://host/a")]).exact
     }
 
     #[test]
@@ -154,6 +201,21 @@ mod tests {
                 true,
             ),
             ("pg", json!({ "conn_str": "postgres://a/b" }), json!({ "conn_str": "postgres://a/c" }), false),
+            ("pg", json!({}), json!({ "table_name": "states" }), true),
+            ("pg", json!({}), json!({ "table_name": "hunter2" }), false),
+            ("s3", json!({ "region": "eu-west-1" }), json!({ "region": "us-east-1" }), true),
+            ("s3", json!({ "region": "eu-west-1" }), json!({ "region": "cn-north-1" }), false),
+            ("s3", json!({ "region": "cn-northwest-1" }), json!({ "region": "cn-north-1" }), true),
+            ("s3", json!({ "region": "us-west-1" }), json!({ "region": "us-gov-west-1" }), false),
+            ("s3", json!({ "endpoint": "a" }), json!({ "endpoint": "a", "region": "cn-north-1" }), true),
+            ("azurerm", json!({}), json!({ "environment": "china" }), false),
+            ("azurerm", json!({}), json!({ "metadata_host": "management.azure.com" }), true),
+            ("azurerm", json!({ "environment": "dod" }), json!({ "environment": "USGovernment" }), true),
+            ("gcs", json!({}), json!({ "universe_domain": "sovereign.example" }), false),
+            ("gcs", json!({}), json!({ "storage_custom_endpoint": "https://private.example" }), true),
+            ("kubernetes", json!({}), json!({ "config_context_cluster": "b" }), false),
+            ("oci", json!({ "region": "us-ashburn-1" }), json!({ "region": "uk-london-1" }), false),
+            ("oci", json!({}), json!({ "workspace_key_prefix": "x" }), true),
         ] {
             let (first, second) = (location(kind, &one, "default"), location(kind, &other, "default"));
             assert_eq!(first.fingerprint == second.fingerprint, same, "{one} {other}");
@@ -164,7 +226,30 @@ mod tests {
 
     #[test]
     fn stored_fingerprints_stay_valid() {
-        let found = location("s3", &json!({ "bucket": "b", "key": "k" }), "prod");
+        let found = location("s3", &json!({ "bucket": "b", "key": "k", "region": "eu-west-1" }), "prod");
         assert_eq!(found.fingerprint, Digest::of(b"s3\0prod\0bucket=b\0key=k\0workspace_key_prefix=env:"));
+    }
+
+    #[test]
+    fn variable_counts_only_if_the_engine_reads_it() {
+        let is_other = |config| {
+            let found = locate("pg", &config, "default", &[("PG_TABLE_NAME", "own")]);
+            found.exact.fingerprint != found.broad
+        };
+        assert_eq!([json!({ "table_name": null }), json!({})].map(is_other), [true, false]);
+    }
+
+    #[test]
+    fn binding_without_namespaces_may_be_in_any() {
+        let in_table = |name: &str| locate("pg", &json!({ "table_name": name }), "default", &[]);
+        let stored = BackendLocation {
+            fingerprint: Digest::of(b"pg\0default\0schema_name=terraform_remote_state"),
+            description: "pg: schema_name terraform_remote_state, Terraform workspace default".into(),
+        };
+        assert!(in_table("own").refines(&stored) && in_table("states").refines(&stored));
+        assert!(!locate("pg", &json!({ "schema_name": "other" }), "default", &[]).refines(&stored));
+        for (one, other) in [("own", "states"), ("states", "own"), ("own", "other"), ("states", "states")] {
+            assert!(!in_table(one).refines(&in_table(other).exact), "{one} {other}");
+        }
     }
 }

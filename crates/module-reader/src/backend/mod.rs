@@ -1,11 +1,14 @@
 //! The backend that a configuration file declares.
 
+mod namespaces;
+
 use hcl_eval::constants;
 use hcl_reader::{
     Block, Body, DuplicateOf, Expression, Fragment, Kind, Part, Parts, extract_blocks, position,
 };
 use serde_json::Value;
 
+pub use self::namespaces::{Namespace, S3_ENDPOINT, namespaces};
 use crate::source::{Values, declarations, is_json, parse};
 
 const PLAIN_PATH: &str = "the path of the backend \"local\" must begin with plain text";
@@ -36,6 +39,15 @@ impl Backend {
     /// An argument of the nested `workspaces` block.
     pub fn workspaces(&self, argument: &str) -> &Value {
         &self.arguments.get("workspaces").unwrap_or(&Value::Null)[argument]
+    }
+
+    /// The namespaces other than the default that its arguments select for a Terraform workspace's state.
+    pub fn other_namespaces(&self, workspace: &str) -> Vec<Namespace> {
+        let look_up = |source: &str| match source.split_once('/') {
+            Some((argument, key)) => self.arguments.get(argument)?[key].as_str(),
+            None => self.text(source),
+        };
+        namespaces(&self.kind, workspace, look_up).into_iter().filter(|one| !one.is_default).collect()
     }
 
     /// Finds the backend of a parsed file.

@@ -39,22 +39,30 @@ pub(crate) async fn other_owner(
     row.map(|row| Record::new(&row)?.parse("id")).transpose()
 }
 
-/// Takes the location from any removed workspace that had it.
+/// Takes the location from any removed workspace that had it. If another one owns it, returns that and changes nothing.
 pub(crate) async fn set_backend(
     db: &mut Db,
     id: WorkspaceId,
     location: &BackendLocation,
-) -> Result<(), Error> {
+) -> Result<Option<WorkspaceId>, Error> {
+    if let Some(owner) = other_owner(db, id, location.fingerprint).await? {
+        return Ok(Some(owner));
+    }
     let release = "UPDATE workspaces SET backend_fingerprint = NULL WHERE backend_fingerprint = $1";
     query(release).bind(location.fingerprint.to_string()).execute(db).await?;
-    let update = "UPDATE workspaces SET backend_fingerprint = $2, backend_description = $3, outputs = NULL, \
-        terraform_workspace = NULL WHERE id = $1";
-    query(update)
+    query("UPDATE workspaces SET backend_fingerprint = $2, backend_description = $3 WHERE id = $1")
         .bind(id.to_string())
         .bind(location.fingerprint.to_string())
         .bind(&location.description)
         .execute(db)
         .await?;
+    Ok(None)
+}
+
+/// Deletes what is recorded about the workspace's former state.
+pub(crate) async fn forget_state(db: &mut Db, id: WorkspaceId) -> Result<(), Error> {
+    let update = "UPDATE workspaces SET outputs = NULL, terraform_workspace = NULL WHERE id = $1";
+    query(update).bind(id.to_string()).execute(db).await?;
     blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
 }
 

@@ -17,13 +17,13 @@ impl Records {
         sql::of(&mut self.reader().await?, id).await
     }
 
-    /// The workspace other than `id` that owns this location.
+    /// The workspace other than `id` that owns the location with this fingerprint.
     pub async fn other_owner(
         &self,
         id: WorkspaceId,
-        location: &BackendLocation,
+        fingerprint: crate::Digest,
     ) -> Result<Option<WorkspaceId>, Error> {
-        sql::other_owner(&mut self.reader().await?, id, location.fingerprint).await
+        sql::other_owner(&mut self.reader().await?, id, fingerprint).await
     }
 }
 
@@ -36,12 +36,24 @@ impl Store {
     ) -> Result<Option<WorkspaceId>, Error> {
         self.write(Lapses::Nowhere, move |tx| {
             Box::pin(async move {
-                let owner = sql::other_owner(tx.sql(), id, location.fingerprint).await?;
+                let owner = sql::set_backend(tx.sql(), id, &location).await?;
                 if owner.is_none() {
-                    sql::set_backend(tx.sql(), id, &location).await?;
+                    sql::forget_state(tx.sql(), id).await?;
                 }
                 Ok(owner)
             })
+        })
+        .await
+    }
+
+    /// Like [`Self::claim_backend`], for a more exact location of the same state. The recorded outputs remain.
+    pub async fn refine_backend(
+        &self,
+        id: WorkspaceId,
+        location: BackendLocation,
+    ) -> Result<Option<WorkspaceId>, Error> {
+        self.write(Lapses::Nowhere, move |tx| {
+            Box::pin(async move { sql::set_backend(tx.sql(), id, &location).await })
         })
         .await
     }

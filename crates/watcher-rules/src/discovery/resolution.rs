@@ -110,7 +110,7 @@ impl<'a> Comparison<'a> {
         }
         self.newcomers.retain(|root| {
             let is_rival = |(other, _): &&(&Root, &str)| {
-                other.id != root.id && Root::may_be_one_server(root.server.as_ref(), other.server.as_ref())
+                other.id != root.id && other.namespace == root.namespace && Root::may_be_one_server(root.server.as_ref(), other.server.as_ref())
             };
             let other = root.location.as_ref().and_then(|location| users[location].iter().find(is_rival));
             result.conflicts.extend(other.map(|(_, name)| {
