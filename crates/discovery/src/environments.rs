@@ -191,6 +191,18 @@ pub(crate) fn split(
         notes.check(root, text);
     }
 
+    let lacks_workspace = |one: &&Workspace| one.options.terraform_workspace.is_none();
+    let in_default =
+        Vec::from_iter(found.iter().filter(lacks_workspace).filter_map(|one| one.suffix.clone()));
+    if has_backend && !in_default.is_empty() && in_default.len() < found.len() {
+        let names = text::some_listed(&in_default, 5, "and");
+        let text = remark!(
+            "unlike the other environments, those with a backend file of their own get the Terraform workspace `default`: \
+             {names}; if you select another one there, set `terraform_workspace`"
+        );
+        notes.check(root, text);
+    }
+
     let is_default = |path: &Path| terraform_workspace_of(path).is_none();
     match &mut found[..] {
         [only] if only.options.terraform_workspace.is_none() && only.state == State::Unknown => {

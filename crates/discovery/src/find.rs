@@ -56,15 +56,15 @@ pub(crate) fn find(
     for workspace in &mut workspaces {
         let directory = workspace.directory.clone();
         let code = units.configuration_of(&directory);
-        let mut required =
-            modules.get(code).map(|module| module.required_versions.clone()).unwrap_or_default();
+        let reachable = modules.reachable(code);
+        let mut required = modules.get(code).map(|module| module.requirements.clone()).unwrap_or_default();
+        required.has_language = reachable.iter().any(|module| module.requirements.has_language);
         if let Some(unit) = units.found.get(&directory) {
             workspace.engine = workspace.engine.or(unit.engine);
             workspace.backend.clone_from(&unit.backend);
-            required.extend(unit.required_version.clone());
+            required.unit.clone_from(&unit.required_version);
         }
-        pins::apply(workspace, tree, code, &Vec::from_iter(required), notes);
-        let reachable = modules.reachable(code);
+        pins::apply(workspace, tree, code, &required, notes);
         cloud::report_private_modules(workspace, &reachable, notes);
         // Terragrunt can generate or copy more files.
         report_missing_modules(

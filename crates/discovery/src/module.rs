@@ -8,13 +8,15 @@ use module_reader::{Backend, ModuleFile, ModuleSource, Values};
 
 use crate::file_kind::FileKind;
 use crate::paths::parent;
+use crate::pins::is_tofu_file;
+use crate::requirements::Requirements;
 use crate::tree::Tree;
 
 #[derive(Debug, Default)]
 pub(crate) struct Module {
     pub(crate) files: Vec<Arc<ModuleFile>>,
     pub(crate) backend: Option<Backend>,
-    pub(crate) required_versions: BTreeSet<String>,
+    pub(crate) requirements: Requirements,
     pub(crate) defaults: Values,
     /// Variables without a default.
     pub(crate) required: BTreeSet<String>,
@@ -39,7 +41,10 @@ impl Module {
         for name in source_fetch::in_merge_order(names.collect(), source_fetch::Dialect::OpenTofu) {
             let file = directory.join(name);
             match tree.storage.module_file(&tree.base.join(&file)) {
-                Ok(parsed) => module.add(tree, directory, parsed),
+                Ok(parsed) => {
+                    module.requirements.add(&parsed, is_tofu_file(&file));
+                    module.add(tree, directory, parsed);
+                }
                 Err(reason) => module.broken.push((file, reason)),
             }
         }
@@ -58,7 +63,6 @@ impl Module {
 
     fn add(&mut self, tree: &Tree, directory: &Path, file: Arc<ModuleFile>) {
         self.uses_workspace_name |= file.uses_workspace_name;
-        self.required_versions.extend(file.required_versions.iter().cloned());
         self.backend = file.backend.clone().or(self.backend.take());
         for source in file.calls.iter().filter_map(|call| call.source.as_ref()) {
             match source {

@@ -1,4 +1,4 @@
-//! Chooses the engine and its version from lock files, version managers' files and `required_version`.
+//! Chooses the engine and its version from lock files, version managers' files and the configuration's constraints.
 
 use std::path::{Path, PathBuf};
 
@@ -8,6 +8,7 @@ use versions::{Constraint, Engine, LOCK_FILE};
 use crate::file_kind::FileKind;
 use crate::notes::{Notes, remark};
 use crate::paths::{file_name, relative};
+use crate::requirements::Requirements;
 use crate::tree::Tree;
 use crate::workspace::Workspace;
 
@@ -46,13 +47,17 @@ pub(crate) fn engine_named(tool: &str) -> Option<Engine> {
     }
 }
 
+/// Whether only OpenTofu reads this configuration file.
+pub(crate) fn is_tofu_file(file: &Path) -> bool {
+    file_name(file).trim_end_matches(".json").ends_with(".tofu")
+}
+
 /// Infers the engine from a directory's `.tofu` files or lock file.
 fn engine_used_in(tree: &Tree, directory: &Path) -> Option<Engine> {
     let lock = tree.read_lossy(&directory.join(LOCK_FILE)).unwrap_or_default();
-    let is_tofu = |file: &Path| file_name(file).trim_end_matches(".json").ends_with(".tofu");
     if lock.contains("provider \"registry.opentofu.org/")
         || lock.contains("\"tofu init\"")
-        || tree.directly_in(directory, FileKind::Configuration).any(is_tofu)
+        || tree.directly_in(directory, FileKind::Configuration).any(is_tofu_file)
     {
         return Some(Engine::Tofu);
     }
@@ -64,13 +69,14 @@ pub(crate) fn apply(
     workspace: &mut Workspace,
     tree: &Tree,
     code: &Path,
-    required: &[String],
+    required: &Requirements,
     notes: &mut Notes,
 ) {
     let directory = &workspace.directory;
     let pins = pins(tree, directory, notes);
     workspace.engine = workspace
         .engine
+        .or(required.has_language.then_some(Engine::Tofu))
         .or_else(|| engine_used_in(tree, directory).or_else(|| engine_used_in(tree, code)))
         .or_else(|| {
             let first = pins.first()?;
@@ -87,9 +93,8 @@ pub(crate) fn apply(
             Some(engine)
         });
 
-    let is_required = !required.is_empty();
-    let required = required.join(", ").parse::<Constraint>().ok();
-    if is_required && required.is_none() {
+    let constraint = required.constraint(workspace.engine);
+    if constraint.is_err() {
         notes
             .untranslated(directory, "`required_version` is not a valid constraint; set `terraform_version`");
     }
@@ -106,18 +111,17 @@ pub(crate) fn apply(
             (None, None) => {}
         }
     }
-    let Some(required) = required else { return };
+    let Ok(Some(constraint)) = constraint else { return };
     let pinned = workspace.version.as_ref().and_then(|version| version.parse::<Constraint>().ok());
-    if let Some(version) = pinned.as_ref().and_then(Constraint::exact).filter(|v| !required.allows(v)) {
-        notes.check(
-            directory,
-            remark!("`required_version` excludes the pinned version {version}, and replaces it"),
-        );
+    let is_excluded = |version: &&_| required.allow(workspace.engine, version) == Ok(false);
+    if let Some(version) = pinned.as_ref().and_then(Constraint::exact).filter(is_excluded) {
+        let setting = if required.has_language { "a `language` block" } else { "`required_version`" };
+        notes.check(directory, remark!("{setting} excludes the pinned version {version}, and replaces it"));
         workspace.version = None;
     }
     workspace
         .version
-        .get_or_insert_with(|| required.exact().map_or(required.to_string(), ToString::to_string));
+        .get_or_insert_with(|| constraint.exact().map_or(constraint.to_string(), ToString::to_string));
 }
 
 fn pinned_version(pin: &Pin, notes: &mut Notes) -> Option<String> {

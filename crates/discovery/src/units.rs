@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use terragrunt::{Backend, Entry, Files as _, Input, Overrides, ReadKind, Source, Subject};
 use versions::Engine;
 
+use crate::extra_arguments;
 use crate::file_kind::FileKind;
 use crate::module::Modules;
 use crate::notes::{Notes, remark};
@@ -208,6 +209,9 @@ fn mentioned_directories(tree: &Tree, file: &Path) -> Vec<PathBuf> {
 
 fn report(directory: &Path, unit: &terragrunt::Unit, own_backend: Option<&str>, notes: &mut Notes) {
     unit.refused.iter().for_each(|problem| notes.untranslated(directory, problem));
+    for refusal in extra_arguments::refusals(&unit.extra_arguments) {
+        notes.untranslated(directory, refusal);
+    }
     for reason in &unit.unordered {
         notes.untranslated(directory, remark!("its runs are refused, because {reason}"));
     }

@@ -22,6 +22,8 @@ pub struct ModuleFile {
     pub backend: Option<Backend>,
     /// Its `required_version` constraints.
     pub required_versions: Vec<String>,
+    /// The constraints on OpenTofu's version in its `language` blocks.
+    pub compatible_versions: Vec<String>,
     /// Whether it mentions `terraform.workspace`.
     pub uses_workspace_name: bool,
     /// Whether it may read files in expressions that could not be parsed.
@@ -84,6 +86,13 @@ impl ModuleFile {
             "terraform" => {
                 let version = constants(&block.body).remove("required_version").unwrap_or_default();
                 self.required_versions.extend(version.as_str().map(Into::into));
+            }
+            "language" => {
+                for inner in block.body.blocks.iter().filter(|inner| inner.kind.as_str() == "compatible_with")
+                {
+                    let version = constants(&inner.body).remove("opentofu").unwrap_or_default();
+                    self.compatible_versions.extend(version.as_str().map(Into::into));
+                }
             }
             "variable" => self.variables.extend(Variable::of(block)),
             _ => {}

@@ -66,14 +66,15 @@ pub(crate) fn parse(text: &str) -> Result<Document<'_>, ParseFailure<'_>> {
 fn member(block: &str, name: &str, _: &Node) -> Member {
     match (block, name) {
         ("" | "check", "resource" | "data" | "ephemeral" | "action") => Member::Block(2),
-        ("", "locals" | "terraform" | "import" | "moved" | "removed")
+        ("", "locals" | "terraform" | "import" | "moved" | "removed" | "language")
+        | ("language", "compatible_with")
         | ("terraform", "cloud" | "required_providers")
         | ("cloud" | "backend", "workspaces")
         | ("dynamic", "content") => Member::Block(0),
         ("", _) | ("terraform", "backend" | "state_store") | ("resource" | "data" | "content", "dynamic") => {
             Member::Block(1)
         }
-        ("terraform" | "backend" | "cloud" | "workspaces" | "required_providers", _)
+        ("terraform" | "backend" | "cloud" | "workspaces" | "required_providers" | "compatible_with", _)
         | ("variable", "default" | "type")
         | ("variable" | "output", "description") => Member::Literal,
         _ => Member::Expression,

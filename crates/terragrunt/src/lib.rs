@@ -43,5 +43,5 @@ pub use read::{Stack, read_committed_unit, read_stack, read_unit};
 pub use refusals::excludes;
 pub use stack::stacks_above;
 pub use state::state_inputs;
-pub use unit::{Backend, Input, Read, ReadKind, Source, Subject, Unit, Unresolved};
+pub use unit::{Backend, ExtraArguments, Input, Read, ReadKind, Source, Subject, Unit, Unresolved};
 pub use usage::{calls, needs_values};

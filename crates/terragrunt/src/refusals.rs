@@ -1,6 +1,8 @@
-//! The settings of a unit that make runs fail, and `exclude`.
+//! The settings of a unit that can make runs fail, and `exclude`.
 
 use hcl_eval::Value;
+
+use crate::unit::ExtraArguments;
 
 /// The attributes that Terragrunt 1.0 no longer has, with their replacements.
 const REMOVED: [(&str, &str); 4] = [
@@ -21,6 +23,21 @@ pub(crate) fn refused(configuration: &Value) -> Vec<String> {
         removed.map(|(name, block)| format!("Terragrunt 1.0 rejects `{name}`; use the `{block}` block"));
     let engine = is_set("engine").then(|| "runs refuse Terragrunt's `engine`".to_owned());
     ignored.chain(engine).chain(removed).collect()
+}
+
+pub(crate) fn extra_arguments(configuration: &Value) -> Vec<ExtraArguments> {
+    let read = |(_, block): (_, &Value)| {
+        let texts =
+            |name| block.setting(name).possible_items().into_iter().map(|item| item.pattern().to_string());
+        let files = texts("required_var_files").map(|file| format!("-var-file={file}"));
+        let variables = block.setting("env_vars").possible_entries();
+        ExtraArguments {
+            commands: texts("commands").collect(),
+            arguments: texts("arguments").chain(files).collect(),
+            variables: variables.iter().map(|(name, _)| name.pattern().to_string()).collect(),
+        }
+    };
+    configuration.setting("terraform").setting("extra_arguments").entries().map(read).collect()
 }
 
 pub(crate) fn excluded_actions(configuration: &Value) -> Vec<String> {

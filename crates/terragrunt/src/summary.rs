@@ -6,7 +6,7 @@ use hcl_eval::{ANY, Value};
 
 use crate::files::{Entry, Files, STACK_FILE, UNIT_FILES};
 use crate::path::{self, Location};
-use crate::refusals::{excluded_actions, refused};
+use crate::refusals::{excluded_actions, extra_arguments, refused};
 use crate::rendered;
 use crate::report::Report;
 use crate::unit::{Backend, Read, ReadKind, Source, Subject, Unit, Unresolved};
@@ -98,6 +98,7 @@ impl<'a> Summary<'a> {
             unresolved: self.report.unresolved.into_iter().collect(),
             needs_store: needs_store(configuration.setting("terraform")),
             refused: refused(configuration),
+            extra_arguments: extra_arguments(configuration),
             excluded_actions: if is_partial { Vec::new() } else { excluded_actions(configuration) },
             state_config: configuration.setting("remote_state").setting("config").to_json(),
             ..Unit::default()

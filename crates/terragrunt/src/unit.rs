@@ -33,6 +33,8 @@ pub struct Unit {
     pub unresolved: Vec<Unresolved>,
     /// The blocks and attributes that make runs fail, each with the reason.
     pub refused: Vec<String>,
+    /// The `extra_arguments` blocks.
+    pub extra_arguments: Vec<ExtraArguments>,
     /// The actions of an `exclude` block whose condition is known to be true.
     pub excluded_actions: Vec<String>,
     /// The environment variables that `get_env` reads without a default.
@@ -43,6 +45,17 @@ pub struct Unit {
     pub stack: Option<String>,
     /// What a run needs from `terragrunt render --json`, if all of that is known.
     pub rendered: Option<serde_json::Value>,
+}
+
+/// What an `extra_arguments` block may add to the engine's commands. Unknown text is [`hcl_eval::ANY`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ExtraArguments {
+    /// The commands that it applies to.
+    pub commands: Vec<String>,
+    /// Its `arguments`, and an option for each of its `required_var_files`.
+    pub arguments: Vec<String>,
+    /// The names in its `env_vars`.
+    pub variables: Vec<String>,
 }
 
 /// A value from outside the repository.

@@ -200,3 +200,70 @@ fn narrower_when_modified_is_named() {
     ]);
     found.warns("app", "`when_modified` leaves out modules/m/main.tf");
 }
+
+#[test]
+fn constraints_bind_only_the_engines_that_read_them() {
+    let required = |constraint: &str| format!("terraform {{ required_version = \"{constraint}\" }}");
+    let with = |pin: &str, file: &str, text: &str| {
+        propose_explicit(&[
+            ("app/main.tf", RESOURCE),
+            (".opentofu-version", pin),
+            (&format!("app/{file}"), text),
+        ])
+    };
+    let language = "language {\n compatible_with { opentofu = \"~> 1.13.0\" }\n}";
+    for (pin, file, text, expected, is_replaced) in [
+        ("1.12.1", "versions.tf", required("~> 1.5.0"), "1.12.1", false),
+        ("1.12.1", "versions.tofu", required("~> 1.13.0"), "~> 1.13.0", true),
+        ("1.12.1", "versions.tf", language.to_owned(), "~> 1.13.0", true),
+        ("1.11.5", "versions.tf", "language {}".to_owned(), ">= 1.12.0", true),
+        ("1.11.5", "versions.tf", required("~> 1.8.0"), "~> 1.8.0", true),
+        ("1.11.5", "versions.tf", required("~> 1.5.0"), ">= 1.12.0", true),
+        ("latest", "versions.tf", required("1.9.8"), ">= 1.12.0", false),
+    ] {
+        let found = with(pin, file, &text);
+        found.sets("app", &format!(r#"engine = "tofu" terraform_version = "{expected}""#));
+        if is_replaced { found.warns("app", "replaces it") } else { found.omits("replaces it") }
+    }
+    let json = r#"{ "language": { "compatible_with": { "opentofu": "~> 1.13.0" } } }"#;
+    for (file, text) in [("app/versions.tf", language), ("app/versions.tf.json", json)] {
+        propose_explicit(&[("app/main.tf", RESOURCE), (file, text)])
+            .sets("app", r#"engine = "tofu" terraform_version = "~> 1.13.0""#);
+    }
+}
+
+#[test]
+fn tables_and_partitions_separate_states() {
+    let pg = |table: &str| {
+        format!(
+            "terraform {{\n backend \"pg\" {{\n conn_str = \"host=db\"\n schema_name = \"s\"\n {table}\n }}\n}}\n"
+        )
+    };
+    let in_region = |region: &str| s3("app").replace("bucket", &format!("region = \"{region}\"\n bucket"));
+    let both = |one: &str, other: &str| propose(&[("a/main.tf", one), ("b/main.tf", other)]);
+    both(&pg(""), &pg("table_name = \"own\"")).omits("same state location");
+    both(&pg(""), &pg("table_name = \"states\"")).warns("a", "same state location");
+    both(&in_region("eu-west-1"), &in_region("cn-north-1")).omits("same state location");
+    both(&in_region("eu-west-1"), &in_region("us-east-1")).warns("a", "same state location");
+
+    let reader = s3("c") + &reads("s3", r#"{ key = "app", region = "cn-northwest-1" }"#);
+    propose(&[
+        ("a/main.tf", &in_region("eu-west-1")),
+        ("b/main.tf", &in_region("cn-north-1")),
+        ("c/main.tf", &reader),
+    ])
+    .sets("c", r#"depends_on = ["b"]"#);
+}
+
+#[test]
+fn each_environment_is_told_its_terraform_workspace() {
+    let found = propose(&[
+        ("app/main.tf", &s3("app")),
+        ("app/dev.tfvars", ""),
+        ("app/qa.tfvars", ""),
+        ("app/prod.tfvars", ""),
+        ("app/prod.tfbackend", "key = \"prod\""),
+    ]);
+    found.warns("app", "assumed for dev and qa");
+    found.warns("app", "the Terraform workspace `default`: prod;");
+}

@@ -103,3 +103,31 @@ fn parent_without_children_is_no_unit() {
     assert_eq!(found.names(), ["prod-app", "prod-vpc"]);
     found.leaves_out("old/terragrunt.hcl");
 }
+
+#[test]
+fn refused_extra_arguments_are_listed() {
+    let with = |commands: &str, setting: &str| {
+        let block =
+            format!("terraform {{\n extra_arguments \"a\" {{\n commands = {commands}\n {setting}\n }}\n}}");
+        live(&[("prod/app/terragrunt.hcl", &format!("{INCLUDE}{block}"))]).propose("")
+    };
+    let usual = "get_terraform_commands_that_need_vars()";
+    for (commands, setting, expected) in [
+        (usual, r#"env_vars = { TF_WORKSPACE = get_env("STAGE", "") }"#, "`terraform_workspace`"),
+        (r#"["init"]"#, r#"env_vars = { TF_DATA_DIR = "x" }"#, "TF_DATA_DIR"),
+        (usual, r#"env_vars = { TF_CLI_ARGS_plan = "x" }"#, "use `arguments`"),
+        (usual, r#"arguments = ["-refresh=false"]"#, "-refresh for `plan`"),
+        (usual, r#"arguments = ["-target", get_env("A", "")]"#, "-target for `plan`"),
+        (r#"["apply"]"#, r#"arguments = ["-var=a=b"]"#, "`apply` alone"),
+    ] {
+        with(commands, setting).lists("prod/app", expected);
+    }
+    for (commands, setting) in [
+        (r#"["console"]"#, r#"env_vars = { TF_WORKSPACE = "prod" }"#),
+        (usual, r#"env_vars = { TF_VAR_a = "b", TF_INPUT = "0" }"#),
+        (usual, r#"arguments = ["-var", "a=b", "-lock-timeout", "5m", "-parallelism=${run_cmd("nproc")}"]"#),
+        (r#"["init"]"#, r#"arguments = ["-backend-config=a=b", "-upgrade"]"#),
+    ] {
+        with(commands, setting).omits("runs refuse");
+    }
+}
