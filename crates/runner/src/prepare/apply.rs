@@ -9,7 +9,7 @@ use versions::Engine;
 use super::commands::Commands;
 use super::hooks::{Hooks, connect_exports};
 use super::restore::{self, Prepared};
-use super::{confinement, install, schemas, setup, state_edit, state_path, unit};
+use super::{confinement, install, key_variables, schemas, setup, state_edit, state_path, unit};
 use crate::job::{Apply, JobSpec};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -51,7 +51,10 @@ pub(super) async fn apply(
     let commands = Commands { run_dir: &run_dir, stages: &settings };
     let mut own = match &apply.state_edit {
         Some(edit) => state_edit::apply(runner, &commands, edit)?,
-        None => vec![commands.apply(&apply.engine_version)],
+        None => {
+            let version = &apply.engine_version;
+            vec![key_variables::provide(&commands, version, commands.apply(version))?]
+        }
     };
     for step in &mut own {
         step.confinement.clone_from(&confinement);

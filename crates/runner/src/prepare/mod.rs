@@ -8,6 +8,7 @@ mod environment;
 mod given;
 mod hooks;
 mod install;
+mod key_variables;
 mod module_cache;
 mod passed;
 mod plan;

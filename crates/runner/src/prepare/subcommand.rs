@@ -57,9 +57,9 @@ impl Subcommand {
         match (self, engine) {
             (Self::Plan, _) => true,
             (Self::WorkspaceNew, _) => false,
-            // For ephemeral values, and in OpenTofu for encryption keys.
+            // Since they have ephemeral values, which a saved plan does not contain.
             (Self::Apply, Engine::Terraform) => is_at_least(version, (1, 10)),
-            (Self::Apply, Engine::Tofu) => is_at_least(version, (1, 9)),
+            (Self::Apply, Engine::Tofu) => is_at_least(version, (1, 11)),
             // Even its backend can use variables.
             (_, Engine::Tofu) => is_at_least(version, (1, 8)),
             // These load modules, whose sources can use variables.
@@ -95,7 +95,7 @@ mod tests {
     fn variables_go_only_to_the_versions_that_accept_them() {
         for (subcommand, engine, without, with) in [
             (Apply, Terraform, &["1.9.8", "0.15.5", "", "x"][..], &["1.10.0", "1.12.0-beta1", "2.0.0"][..]),
-            (Apply, Tofu, &["1.8.8"], &["1.9.0"]),
+            (Apply, Tofu, &["1.8.8", "1.9.1", "1.10.9"], &["1.11.0"]),
             (Plan, Terraform, &[], &["", "0.15.5"]),
             (Init, Terraform, &["1.14.9"], &["1.15.0", "1.17.3"]),
             (StateMv, Terraform, &["1.14.9"], &["1.15.0", "1.17.3"]),
