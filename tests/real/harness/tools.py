@@ -22,6 +22,11 @@ ENGINES = {
 }
 
 
+def engine_of_series(series: str) -> Path:
+    """The engine of a series such as `opentofu-1.9`."""
+    return TOOLS / series / "bin" / ("tofu" if series.startswith("opentofu") else "terraform")
+
+
 def filesystem_mirror(*paths):
     """CLI configuration that installs every provider from these directories."""
     mirrors = "".join(f'  filesystem_mirror {{\n    path = "{path}"\n  }}\n' for path in paths)
