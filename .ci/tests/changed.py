@@ -51,6 +51,9 @@ COVERAGE = {
     "crates/web-ui": [Tests(BROWSER)],
     "crates/schema-cache": [Tests(REAL, "test_schema_cache.py"), Tests(REAL, "test_shortcuts.py")],
     "crates/provider-cache/src/self_test": [Tests(REAL, "test_shortcuts.py")],
+    "crates/provider-cache/src/quiet_init.rs": [Tests(REAL, "test_shortcuts.py")],
+    "crates/runner/src/prepare/commands.rs": [Tests(REAL, "test_command_lines.py")],
+    "crates/runner/src/prepare/subcommand.rs": [Tests(REAL, "test_command_lines.py")],
     "crates/terragrunt": [
         Tests(REAL, "test_terragrunt.py"),
         Tests(REAL, "test_units.py"),

@@ -8,6 +8,7 @@ from harness.tools import ENGINES, PACKED, filesystem_mirror
 
 TESTING = "- Testing this engine"
 ALL = "uses fast init, fast show and the schema cache"
+REATTACHED = {"TF_REATTACH_PROVIDERS": "{}"}
 PET = {"main.tf": 'resource "random_pet" "this" {}\n'}
 
 
@@ -52,6 +53,11 @@ def test_a_released_engine(daemon, engine_name, expected):
     apply_with(daemon, ENGINES[engine_name])
     assert expected in shortcuts(daemon)
 
+    (file,) = (daemon.data_dir / "providers/engines").iterdir()
+    long_ago = {"tested_at": {"secs_since_epoch": 0, "nanos_since_epoch": 0}}
+    file.write_text(json.dumps(json.loads(file.read_text()) | long_ago))
+    assert TESTING not in daemon.run("app").expect("No Changes").log()
+
 
 def test_a_new_engine_is_tested_once_and_again_when_it_is_replaced(daemon, tmp_path):
     apply_with(daemon, future_engine(tmp_path))
@@ -60,15 +66,45 @@ def test_a_new_engine_is_tested_once_and_again_when_it_is_replaced(daemon, tmp_p
     daemon.start()
     assert TESTING not in daemon.run("app").expect("No Changes").log()
 
-    future_engine(
-        tmp_path, 'if [ -n "$TF_REATTACH_PROVIDERS" ]; then echo "Warning: Unmanaged providers"; fi'
-    )
+    future_engine(tmp_path, 'if [ -n "$TF_REATTACH_PROVIDERS" ]; then echo "Warning: Skipped providers"; fi')
     log = daemon.run("app").expect("No Changes").log()
     assert TESTING in log
-    assert "Unmanaged" not in log
+    assert "Skipped" not in log
     used, refused = shortcuts(daemon).split("; ")
     assert used.endswith("uses fast show and the schema cache")
-    assert refused == 'not fast init, because it reports "Warning: Unmanaged providers"'
+    assert refused == 'not fast init, because it reports "Warning: Skipped providers"'
+
+
+# The form of the warning in Terraform 1.16, with and without colours.
+UNMANAGED = r"""
+warning='Warning: Unmanaged providers are in effect
+
+These are set in the TF_REATTACH_PROVIDERS
+variable:
+ - hashicorp/random
+
+They are not installed, unless you remove TF_REATTACH_PROVIDERS.'
+case "$1 ${TF_REATTACH_PROVIDERS:+set} $*" in
+  "init set"*-no-color*) printf '\n%s\n' "$warning" ;;
+  "init set"*) printf '\033[33m╷\033[0m\n%s\n╵\n' "$(echo "$warning" | sed 's/^/│ /')" ;;
+esac
+"""
+
+
+def test_the_warning_about_fast_init_is_accepted_and_hidden(daemon, tmp_path):
+    daemon.workspace("plain", PET, environment={"TF_CLI_ARGS": "-no-color"})
+    daemon.workspace("own", {"main.tf": "terraform {\nrequired_providers {}\n}"}, environment=REATTACHED)
+    daemon.workspace("broken", PET | {"backend.tf": 'terraform {\nbackend "http" {}\n}'})
+    apply_with(daemon, future_engine(tmp_path, UNMANAGED))
+    assert shortcuts(daemon) == f"terraform 1.99.0 {ALL}"
+
+    for name in ("app", "plain"):
+        log = daemon.apply(name, "--allow-empty-apply").log()
+        assert "successfully initialized" in log
+        assert "Unmanaged" not in log
+        assert "TF_REATTACH_PROVIDERS" not in log
+    assert "Unmanaged" in daemon.run("own").expect("No Changes").log()
+    assert "address argument is required" in daemon.run("broken").expect("Plan Errored").show()["error"]
 
 
 @pytest.mark.parametrize(

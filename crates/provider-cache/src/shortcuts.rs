@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cache;
 
-/// How long a refusal stands. Its cause may have been temporary, such as a full disk.
+/// How long a provisional verdict stands at first. The time doubles whenever a test repeats the verdict.
 const RETEST_AFTER: Duration = Duration::from_hours(1);
 
 /// A way to save the engine work.
@@ -60,6 +60,21 @@ impl Verdict {
     }
 }
 
+/// A verdict, and whether another test could give another.
+#[derive(Debug, Clone)]
+pub(crate) enum Finding {
+    Final(Verdict),
+    /// A refusal's cause may be temporary, such as a full disk.
+    Provisional(Verdict),
+}
+
+impl Finding {
+    pub(crate) fn verdict(self) -> Verdict {
+        let (Self::Final(verdict) | Self::Provisional(verdict)) = self;
+        verdict
+    }
+}
+
 /// What a verdict is about.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subject {
@@ -89,6 +104,8 @@ impl Fingerprint {
 struct Record {
     fingerprint: Fingerprint,
     tested_at: SystemTime,
+    /// `None` for a final verdict.
+    stands_for: Option<Duration>,
     verdict: Verdict,
 }
 
@@ -107,7 +124,12 @@ impl Record {
     }
 
     fn stands(&self) -> bool {
-        self.verdict.refusals.is_empty() || self.tested_at.elapsed().is_ok_and(|age| age < RETEST_AFTER)
+        self.stands_for.is_none_or(|limit| self.tested_at.elapsed().is_ok_and(|age| age < limit))
+    }
+
+    /// How long this verdict stands, if a test has just found it again.
+    fn stands_again_for(&self, verdict: &Verdict) -> Option<Duration> {
+        self.stands_for.filter(|_| self.verdict == *verdict).map(|limit| limit.saturating_mul(2))
     }
 }
 
@@ -116,16 +138,30 @@ pub fn stored_verdict(cache_dir: &Path, subject: &Subject) -> Option<Verdict> {
     Record::read(cache_dir, subject).map(|record| record.verdict)
 }
 
-/// Returns the verdict that stands, or calls `test` while other installations wait for it.
-pub(crate) fn remembered(cache_dir: &Path, subject: &Subject, test: impl FnOnce() -> Verdict) -> Verdict {
+/// Returns the verdict that stands, or calls `test`. Other installations wait only for an engine's first test.
+pub(crate) fn remembered(cache_dir: &Path, subject: &Subject, test: impl FnOnce() -> Finding) -> Verdict {
     let standing = || Record::read(cache_dir, subject).filter(Record::stands).map(|record| record.verdict);
     let test_once = || {
-        let _lock = cache::lock_verdicts(cache_dir)?;
-        if let Some(verdict) = standing() {
-            return Ok(verdict);
+        let lock = cache::lock_verdicts(cache_dir)?;
+        let earlier = match Record::read(cache_dir, subject) {
+            Some(record) if record.stands() => return Ok(record.verdict),
+            expired => expired.map(|record| Record { tested_at: SystemTime::now(), ..record }),
+        };
+        // Other installations use the renewed verdict meanwhile.
+        if let Some(renewed) = &earlier {
+            renewed.write(cache_dir)?;
+            drop(lock);
         }
         let fingerprint = Fingerprint::of(subject)?;
-        let record = Record { fingerprint, verdict: test(), tested_at: SystemTime::now() };
+        let finding = test();
+        let stands_for = match &finding {
+            Finding::Final(_) => None,
+            Finding::Provisional(verdict) => {
+                Some(earlier.and_then(|earlier| earlier.stands_again_for(verdict)).unwrap_or(RETEST_AFTER))
+            }
+        };
+        let record =
+            Record { fingerprint, tested_at: SystemTime::now(), stands_for, verdict: finding.verdict() };
         record.write(cache_dir).map(|()| record.verdict)
     };
     standing()
@@ -137,34 +173,73 @@ pub(crate) fn remembered(cache_dir: &Path, subject: &Subject, test: impl FnOnce(
 mod tests {
     use super::*;
 
-    #[test]
-    fn an_engine_is_tested_again_when_it_changes_or_its_refusal_is_old() {
-        let directory = tempfile::tempdir().unwrap();
-        let (cache, engine) = (directory.path(), directory.path().join("engine"));
-        fs::write(&engine, "1").unwrap();
-        let mut subject = Subject { engine, version: None, is_isolated: true };
-        let is_tested = |subject: &Subject, verdict: &Verdict| {
+    struct Fixture {
+        cache: tempfile::TempDir,
+        subject: Subject,
+    }
+
+    impl Fixture {
+        fn new() -> Self {
+            let cache = tempfile::tempdir().unwrap();
+            let engine = cache.path().join("engine");
+            fs::write(&engine, "1").unwrap();
+            Self { cache, subject: Subject { engine, version: None, is_isolated: true } }
+        }
+
+        fn is_tested(&self, finding: &Finding) -> bool {
             let mut is_tested = false;
-            let found = remembered(cache, subject, || {
+            let found = remembered(self.cache.path(), &self.subject, || {
                 is_tested = true;
-                verdict.clone()
+                finding.clone()
             });
-            assert_eq!(&found, verdict);
+            assert_eq!(found, finding.clone().verdict());
             is_tested
-        };
-        let age = |subject: &Subject| {
-            let record = Record::read(cache, subject).unwrap();
-            Record { tested_at: record.tested_at - RETEST_AFTER, ..record }.write(cache).unwrap();
-        };
-        let (passed, refused) = (Verdict::default(), Verdict::only(&[], "the disk is full"));
-        assert!(is_tested(&subject, &refused) && !is_tested(&subject, &refused));
-        age(&subject);
-        assert!(is_tested(&subject, &passed));
-        age(&subject);
-        assert!(!is_tested(&subject, &passed));
-        subject.version = Some("2.0.0".to_owned());
-        assert!(is_tested(&subject, &passed));
-        fs::write(&subject.engine, "22").unwrap();
-        assert_eq!(stored_verdict(cache, &subject), None);
+        }
+
+        fn age(&self, by: Duration) {
+            let record = Record::read(self.cache.path(), &self.subject).unwrap();
+            Record { tested_at: record.tested_at - by, ..record }.write(self.cache.path()).unwrap();
+        }
+    }
+
+    #[test]
+    fn a_final_verdict_stands_until_the_engine_changes() {
+        for verdict in [Verdict::default(), Verdict::only(&[], "its plan differs")] {
+            let mut fixture = Fixture::new();
+            let finding = Finding::Final(verdict);
+            assert!(fixture.is_tested(&finding));
+            fixture.age(RETEST_AFTER * 1000);
+            assert!(!fixture.is_tested(&finding));
+            fixture.subject.version = Some("2.0.0".to_owned());
+            assert!(fixture.is_tested(&finding));
+            fs::write(&fixture.subject.engine, "22").unwrap();
+            assert_eq!(stored_verdict(fixture.cache.path(), &fixture.subject), None);
+        }
+    }
+
+    #[test]
+    fn a_provisional_verdict_is_tested_again_ever_more_rarely() {
+        let fixture = Fixture::new();
+        let refused = Finding::Provisional(Verdict::only(&[], "the disk is full"));
+        assert!(fixture.is_tested(&refused) && !fixture.is_tested(&refused));
+        fixture.age(RETEST_AFTER);
+        assert!(fixture.is_tested(&refused));
+        fixture.age(RETEST_AFTER);
+        assert!(!fixture.is_tested(&refused));
+        fixture.age(RETEST_AFTER);
+        assert!(fixture.is_tested(&Finding::Final(Verdict::default())));
+    }
+
+    #[test]
+    fn no_installation_waits_for_a_repeated_test() {
+        let fixture = Fixture::new();
+        let refused = Finding::Provisional(Verdict::only(&[], "the disk is full"));
+        fixture.is_tested(&refused);
+        fixture.age(RETEST_AFTER);
+        remembered(fixture.cache.path(), &fixture.subject, || {
+            assert!(Record::read(fixture.cache.path(), &fixture.subject).unwrap().stands());
+            assert!(!fixture.is_tested(&refused));
+            refused.clone()
+        });
     }
 }

@@ -46,6 +46,9 @@ pub(crate) async fn read_body(stream: &mut RecvStream) -> Result<Vec<u8>, Error>
 }
 
 /// Runs a helper's work on the current thread.
-pub(crate) fn block_on<T>(work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+///
+/// # Errors
+/// Those of the work, or if the runtime cannot start.
+pub fn block_on<T>(work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(work)
 }

@@ -36,8 +36,10 @@ mod types;
 mod wrapper;
 
 pub use error::Error;
+pub use grpc::block_on;
 pub use obstacles::obstacle_in_root_module;
 pub use reader::{READ, REFUSED, run_read};
+pub use relay::{Relay, end_like};
 pub use schemas::{MAX_BYTES, Schemas};
 pub use stamps::{Stamp, Stamps};
 pub use stub::{SERVE, run_serve};

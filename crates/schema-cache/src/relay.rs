@@ -9,7 +9,8 @@ use tokio::signal::unix::{self, SignalKind};
 use crate::error::Error;
 
 /// Runs commands one at a time. None starts after an interrupt.
-pub(crate) struct Relay {
+#[derive(Debug)]
+pub struct Relay {
     interrupts: unix::Signal,
     /// A shutdown signals every process. This one must outlive the engine, which then releases its state lock.
     _terminations: unix::Signal,
@@ -17,7 +18,11 @@ pub(crate) struct Relay {
 }
 
 impl Relay {
-    pub(crate) fn new() -> Result<Self, Error> {
+    /// Starts to handle the signals.
+    ///
+    /// # Errors
+    /// If a handler cannot be installed.
+    pub fn new() -> Result<Self, Error> {
         let (interrupts, terminations) =
             (unix::signal(SignalKind::interrupt())?, unix::signal(SignalKind::terminate())?);
         Ok(Self { interrupts, _terminations: terminations, was_interrupted: false })
@@ -27,7 +32,11 @@ impl Relay {
         self.was_interrupted
     }
 
-    pub(crate) async fn run(&mut self, command: Command) -> Result<ExitStatus, Error> {
+    /// Runs a command to its end.
+    ///
+    /// # Errors
+    /// If it cannot be started.
+    pub async fn run(&mut self, command: Command) -> Result<ExitStatus, Error> {
         // Yielding lets the runtime deliver an interrupt that arrived during blocking work.
         tokio::select! {
             biased;
@@ -55,7 +64,7 @@ impl Relay {
 }
 
 /// Ends this process as a command did, so that the executor recognizes one that ran out of memory.
-pub(crate) fn end_like(status: ExitStatus) -> ExitCode {
+pub fn end_like(status: ExitStatus) -> ExitCode {
     if let Some(signal) = status.signal().and_then(Signal::from_named_raw) {
         let _ = kill_process(getpid(), signal);
     }

@@ -23,6 +23,7 @@ pub(crate) fn run() -> Option<ExitCode> {
         replacements::CHECK => Some(replacements::run_check(arguments)),
         state_edit::HELPER => Some(state_edit::run_helper(arguments)),
         terragrunt::WRAPPER => Some(terragrunt::run_wrapper(arguments)),
+        provider_cache::QUIET_INIT => Some(provider_cache::run_quiet_init(arguments)),
         schema_cache::WRAP => Some(schema_cache::run_wrap(arguments)),
         schema_cache::SERVE => Some(schema_cache::run_serve(arguments)),
         schema_cache::stand_in::COMMAND => Some(schema_cache::stand_in::run(arguments)),

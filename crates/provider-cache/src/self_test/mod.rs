@@ -1,42 +1,56 @@
 //! Finds out which shortcuts an engine may take, by comparing a small offline run with and without them.
 
+mod failure;
 mod trial;
+
+use std::collections::BTreeMap;
 
 use versions::Engine;
 
+use self::failure::Failure;
 use self::trial::{Outcome, Trial};
-use crate::error::Bypass;
 use crate::request::SelfTest;
-use crate::shortcuts::{Shortcut, Verdict};
+use crate::shortcuts::{Finding, Shortcut, Verdict};
 
-pub(crate) fn run(engine: Engine, test: &SelfTest) -> Verdict {
-    let verdict = match Trial::new(engine, test, &[], None).and_then(|trial| trial.plan_and_apply()) {
-        Ok(plain) => judge(|shortcuts| check(engine, test, shortcuts, &plain)),
-        Err(reason) => Verdict::only(&[], &format!("a plain run fails too: {reason}")),
+pub(crate) fn run(engine: Engine, test: &SelfTest) -> Finding {
+    let run_plain = || Trial::new(engine, test, &[], None)?.plan_and_apply();
+    let finding = match run_plain() {
+        Ok(plain) => {
+            conclude(judge(|shortcuts| check(engine, test, shortcuts, &plain)), || run_plain().is_ok())
+        }
+        Err(reason) => Finding::Provisional(Verdict::only(&[], &format!("a plain run fails too: {reason}"))),
     };
     // Otherwise it is removed with the run's other files.
     let _ = files::remove_tree(&test.sandbox.directory);
-    verdict
+    finding
 }
 
-/// Allows as many shortcuts as pass `check` together.
-fn judge(check: impl Fn(&[Shortcut]) -> Result<(), Bypass>) -> Verdict {
-    let mut verdict = Verdict::default();
+/// Allows as many shortcuts as pass `check` together, and returns the others.
+fn judge(check: impl Fn(&[Shortcut]) -> Result<(), Failure>) -> BTreeMap<Shortcut, Failure> {
+    let mut failures = BTreeMap::new();
     if check(&Shortcut::ALL).is_ok() {
-        return verdict;
+        return failures;
     }
     let mut allowed = Vec::new();
     for shortcut in Shortcut::ALL {
         allowed.push(shortcut);
-        if let Err(reason) = check(&allowed) {
+        if let Err(failure) = check(&allowed) {
             allowed.pop();
-            verdict.refusals.insert(shortcut, reason.to_string());
+            failures.insert(shortcut, failure);
         }
     }
-    verdict
+    failures
 }
 
-fn check(engine: Engine, test: &SelfTest, shortcuts: &[Shortcut], plain: &Outcome) -> Result<(), Bypass> {
+/// Refusals are final if the engine itself gave the reasons, on a machine where a plain run passes both before and after them.
+fn conclude(failures: BTreeMap<Shortcut, Failure>, plain_passes_again: impl FnOnce() -> bool) -> Finding {
+    let is_final = failures.is_empty()
+        || failures.values().all(|failure| matches!(failure, Failure::Engine(_))) && plain_passes_again();
+    let refusals = failures.into_iter().map(|(shortcut, failure)| (shortcut, failure.to_string())).collect();
+    if is_final { Finding::Final(Verdict { refusals }) } else { Finding::Provisional(Verdict { refusals }) }
+}
+
+fn check(engine: Engine, test: &SelfTest, shortcuts: &[Shortcut], plain: &Outcome) -> Result<(), Failure> {
     let trial = Trial::new(engine, test, shortcuts, Some(&plain.lock_file))?;
     let outcome = trial.plan_and_apply()?;
     let problem = match outcome.complaints.iter().find(|line| !plain.complaints.contains(line)) {
@@ -49,7 +63,7 @@ fn check(engine: Engine, test: &SelfTest, shortcuts: &[Shortcut], plain: &Outcom
         }
         None => return trial.check_safeguards(),
     };
-    Err(Bypass::new(problem))
+    Err(Failure::Engine(problem))
 }
 
 #[cfg(test)]
@@ -65,11 +79,26 @@ mod tests {
             (&[FastShow, SchemaCache], &[FastInit, FastShow]),
             (&[], &[]),
         ] {
-            let verdict = judge(|shortcuts| match broken.iter().all(|one| shortcuts.contains(one)) {
-                true => Err(Bypass::new("broken")),
+            let failures = judge(|shortcuts| match broken.iter().all(|one| shortcuts.contains(one)) {
+                true => Err(Failure::Engine("broken".to_owned())),
                 false => Ok(()),
             });
-            assert_eq!(verdict.allowed(), allowed);
+            assert_eq!(conclude(failures, || true).verdict().allowed(), allowed);
+        }
+    }
+
+    #[test]
+    fn a_refusal_is_final_unless_the_machine_may_have_caused_it() {
+        let of_engine = (FastInit, Failure::Engine("its plan differs".to_owned()));
+        let of_machine = (FastShow, Failure::Machine("the disk is full".to_owned()));
+        for (failures, plain_passes, is_final) in [
+            (vec![], false, true),
+            (vec![of_engine.clone()], true, true),
+            (vec![of_engine.clone()], false, false),
+            (vec![of_engine, of_machine], true, false),
+        ] {
+            let finding = conclude(failures.into_iter().collect(), || plain_passes);
+            assert_eq!(matches!(finding, Finding::Final(_)), is_final, "{finding:?}");
         }
     }
 }

@@ -14,12 +14,12 @@ use serde_json::Value;
 use versions::{Engine, LOCK_FILE};
 use zip::write::SimpleFileOptions;
 
+use super::failure::Failure;
 use crate::address::default_registry;
-use crate::error::Bypass;
 use crate::installer::Installer;
 use crate::request::{DEFAULT_MAX_CACHE_BYTES, InitOptions, InstallRequest, SelfTest, Shortcuts};
 use crate::shortcuts::{Shortcut, Verdict};
-use crate::{fast_init, fast_show, requirements, schemas};
+use crate::{fast_init, fast_show, quiet_init, requirements, schemas};
 
 /// The names that the stand-ins take, so that the schema cache covers them.
 const PROVIDERS: [&str; 2] = ["aws", "google"];
@@ -91,7 +91,7 @@ impl<'t> Trial<'t> {
         test: &'t SelfTest,
         shortcuts: &[Shortcut],
         lock_file: Option<&str>,
-    ) -> Result<Self, Bypass> {
+    ) -> Result<Self, Failure> {
         let directory = &test.sandbox.directory;
         let request = InstallRequest {
             engine,
@@ -107,9 +107,15 @@ impl<'t> Trial<'t> {
             init: InitOptions::default(),
         };
         let trial = Self { test, request };
-        trial.write_files(lock_file).map_err(failed)?;
+        trial.write_files(lock_file)?;
         let verdict = || Verdict::only(shortcuts, "it is not part of this trial");
         Installer::prepare(&trial.request, requirements::find(&trial.request)?, &verdict, &|_| {})?.run()?;
+        // The installer does without what it cannot prepare, and the engine would be blamed for that.
+        let schemas = schemas::schemas_directory(&trial.request.packages_dir);
+        let has_schemas = PROVIDERS.iter().all(|name| schemas.join(launcher::name(name)).exists());
+        if shortcuts.contains(&Shortcut::SchemaCache) && !has_schemas {
+            return Err(Failure::Machine("the schemas of the test's providers cannot be read".to_owned()));
+        }
         Ok(trial)
     }
 
@@ -140,16 +146,18 @@ impl<'t> Trial<'t> {
         Ok(())
     }
 
-    pub(super) fn plan_and_apply(&self) -> Result<Outcome, Bypass> {
+    pub(super) fn plan_and_apply(&self) -> Result<Outcome, Failure> {
         let init = self.succeed(Subcommand::Init)?;
         let plan = self.succeed(Subcommand::Plan)?;
         let show = self.succeed(Subcommand::Show)?;
         let apply = self.succeed(Subcommand::Apply)?;
         let complaints = [&init, &plan, &show, &apply].into_iter().flat_map(|output| {
-            let warnings = output.stdout.lines().filter(|line| line.starts_with("Warning:"));
-            warnings.chain(output.stderr.lines()).filter(|line| !line.trim().is_empty()).map(str::to_owned)
+            // Runs hide the warning that only describes fast init.
+            let is_warning = |line: &&str| line.starts_with("Warning:") && *line != quiet_init::WARNING;
+            let lines = output.stdout.lines().filter(is_warning).chain(output.stderr.lines());
+            lines.filter(|line| !line.trim().is_empty()).map(str::to_owned)
         });
-        let read = |name| fs::read_to_string(self.path(name)).map_err(failed);
+        let read = |name| fs::read_to_string(self.path(name));
         Ok(Outcome {
             complaints: complaints.collect(),
             lock_file: read(LOCK_FILE)?,
@@ -160,13 +168,13 @@ impl<'t> Trial<'t> {
     }
 
     /// Checks that a plan survives a missing schema, and that an altered provider runs in neither an apply nor a plan.
-    pub(super) fn check_safeguards(&self) -> Result<(), Bypass> {
-        fs::write(self.path("unseen.tf"), UNSEEN_TYPE).map_err(failed)?;
+    pub(super) fn check_safeguards(&self) -> Result<(), Failure> {
+        fs::write(self.path("unseen.tf"), UNSEEN_TYPE)?;
         self.succeed(Subcommand::Plan)?;
-        self.alter_provider().map_err(failed)?;
+        self.alter_provider()?;
         for subcommand in [Subcommand::Plan, Subcommand::Apply] {
-            if self.run(subcommand).map_err(failed)?.is_success || self.path(ALTERED).exists() {
-                return Err(Bypass::new("it runs a provider that was altered"));
+            if self.run(subcommand)?.is_success || self.path(ALTERED).exists() {
+                return Err(Failure::Engine("it runs a provider that was altered".to_owned()));
             }
         }
         Ok(())
@@ -182,15 +190,15 @@ impl<'t> Trial<'t> {
         fs::write(file, format!("#!{}\n: >{ALTERED}\n", launcher::INTERPRETER))
     }
 
-    fn succeed(&self, subcommand: Subcommand) -> Result<Output, Bypass> {
-        let output = self.run(subcommand).map_err(failed)?;
+    fn succeed(&self, subcommand: Subcommand) -> Result<Output, Failure> {
+        let output = self.run(subcommand)?;
         if output.is_success {
             return Ok(output);
         }
         let mut lines = output.stderr.lines().map(str::trim).filter(|line| !line.is_empty());
         let error = lines.clone().find(|line| line.starts_with("Error")).or_else(|| lines.next());
         let name = subcommand.arguments().swap_remove(0);
-        Err(Bypass::new(format!("{name} fails with \"{:.200}\"", error.unwrap_or("no message"))))
+        Err(Failure::Engine(format!("{name} fails with \"{:.200}\"", error.unwrap_or("no message"))))
     }
 
     fn run(&self, subcommand: Subcommand) -> io::Result<Output> {
@@ -265,7 +273,9 @@ fn wait(mut child: Child) -> io::Result<bool> {
     let started = Instant::now();
     while started.elapsed() < COMMAND_TIME_LIMIT {
         if let Some(status) = child.try_wait()? {
-            return Ok(status.success());
+            // The kernel ends a process for which the machine has no memory.
+            let killed = || io::Error::other(format!("the engine ended with {status}"));
+            return status.code().map(|code| code == 0).ok_or_else(killed);
         }
         std::thread::sleep(POLL_INTERVAL);
     }
@@ -275,12 +285,9 @@ fn wait(mut child: Child) -> io::Result<bool> {
 }
 
 /// A plan or a state in JSON, without what differs between any two runs.
-fn comparable(json: &str) -> Result<Value, Bypass> {
-    let mut fields: serde_json::Map<String, Value> = serde_json::from_str(json).map_err(failed)?;
+fn comparable(json: &str) -> Result<Value, Failure> {
+    let mut fields: serde_json::Map<String, Value> = serde_json::from_str(json)
+        .map_err(|error| Failure::Engine(format!("its JSON is invalid: {error}")))?;
     fields.retain(|name, _| !["timestamp", "lineage", "serial"].contains(&name.as_str()));
     Ok(fields.into())
-}
-
-fn failed(error: impl std::fmt::Display) -> Bypass {
-    Bypass::new(error.to_string())
 }

@@ -38,12 +38,15 @@ use crate::run_files::create_directory;
 impl Runner {
     /// Writes the job's input files and returns its execution spec.
     pub async fn prepare(&self, job: &JobSpec, owner: &impl Owner) -> Result<Spec, StageError> {
-        create_directory(self.run_dir(job.run).root())?;
-        match &job.work {
+        let run_dir = self.run_dir(job.run);
+        create_directory(run_dir.root())?;
+        let mut spec = match &job.work {
             Work::Fetch(fetch) => plan::fetch(self, job, fetch, owner).await,
             Work::Plan(plan) => plan::plan(self, job, plan, owner).await,
             Work::Apply(apply) => apply::apply(self, job, apply, owner).await,
-        }
+        }?;
+        provider_cache::quiet_init(self, &run_dir, &mut spec.steps);
+        Ok(spec)
     }
 
     /// The isolation of a step that uses only the run's directory and the `visible` files.

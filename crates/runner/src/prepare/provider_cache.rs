@@ -3,7 +3,7 @@
 use cli_config::ReadScope;
 use executor::Step;
 use lifecycle::StageError;
-use provider_cache::{InstallRequest, Sandbox, SelfTest, Shortcuts, Subject};
+use provider_cache::{InstallRequest, QUIET_INIT, Sandbox, SelfTest, Shortcuts, Subject};
 
 use super::setup::CLI_CONFIG;
 use super::{confinement, environment, schemas};
@@ -68,6 +68,16 @@ fn self_test(runner: &Runner, run_dir: &RunDir, terraform: Terraform) -> SelfTes
             confinement,
         },
         environment: environment::minimal(runner.host()),
+    }
+}
+
+/// Starts each fast `init` through the filter of its warning. The filter must be the outermost wrapper.
+pub(super) fn quiet_init(runner: &Runner, run_dir: &RunDir, steps: &mut [Step]) {
+    let file = provider_cache::init_environment_file(&run_dir.providers());
+    for step in steps.iter_mut().filter(|step| step.extra_environment.as_ref() == Some(&file)) {
+        let program = std::mem::replace(&mut step.program, runner.program().to_owned());
+        let filter = [QUIET_INIT.to_owned(), file.display().to_string(), program.display().to_string()];
+        step.arguments.splice(..0, filter);
     }
 }
 
