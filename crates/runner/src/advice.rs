@@ -1,13 +1,23 @@
-//! Names the setting that gives a failed run what isolation has kept from it.
+//! Names the setting that gives a failed run the identity or the files that it lacked.
 
 use crate::clouds;
 use crate::temporary::SHARED;
 
 const REFUSALS: [&str; 2] = ["permission denied", "read-only file system"];
+/// What the `azurerm` backend says before version 1.11 of either engine, if its client is in a file.
+const NO_AZURE_CLIENT: &str = "a client id must be configured when authenticating with oidc";
 
-/// Returns the fix for the error with which a stage's output ends, if a run may have met it only because it is isolated.
+/// Returns the fix for the error with which a stage's output ends, if it may come from the environment that runs have.
 pub fn isolation_advice(error: &str) -> Option<String> {
     let error = error.to_lowercase();
+    // Signalbox cannot pass `client_id` itself: the saved plan would make the apply use the plan's client.
+    if error.contains(NO_AZURE_CLIENT) {
+        return Some(
+            "With several Azure accounts, the azurerm backend and its terraform_remote_state need version 1.11 or later of \
+             Terraform or OpenTofu. Set `terraform_version`, or give them a `client_id` (docs/guides/cloud-credentials.md)."
+                .to_owned(),
+        );
+    }
     if let Some(patterns) = clouds::missed_by(&error) {
         return Some(format!(
             "Runs do not get the machine's cloud variables or files. Allow both with `pass_env = {patterns:?}` in the server \
@@ -34,6 +44,10 @@ mod tests {
     fn names_the_setting_for_each_refusal() {
         for (error, expected) in [
             ("No valid credential sources found", Some(r#"pass_env = ["AWS_*"]"#)),
+            (
+                "Error building ARM Config: a Client ID must be configured when authenticating with OIDC",
+                Some("version 1.11"),
+            ),
             ("no file exists at \"/home/a/.kube/config\"", Some("KUBECONFIG")),
             ("open /tmp/function.zip: permission denied", Some("path.root")),
             ("sh: 1: cannot create /dev/shm/a: Permission denied", Some("/dev/shm")),

@@ -32,8 +32,10 @@ pub fn provide(
         token_file: run_dir.identity_token(phase.as_str(), index),
         current_token_file: run_dir.identity_token("current", index),
         settings_file: run_dir.identity_settings(index),
+        cli_directory: run_dir.temporary().join(format!("login-{}-{index}", phase.as_str())),
     });
-    let Delivery { variables, files } = Delivery::of(&Vec::from_iter(placed), &run_dir.run().to_string());
+    let Delivery { variables, files } =
+        Delivery::of(&Vec::from_iter(placed), &run_dir.run().to_string(), environment);
     for (path, text) in &files {
         write_private_text(path, text)?;
     }

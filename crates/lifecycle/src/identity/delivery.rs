@@ -20,6 +20,8 @@ pub struct Placed<'a> {
     pub current_token_file: PathBuf,
     /// The same for the settings that go with the token.
     pub settings_file: PathBuf,
+    /// A writable place for the login and the cached tokens of the cloud's CLI, which belongs to one phase.
+    pub cli_directory: PathBuf,
 }
 
 /// What a stage needs for its tokens.
@@ -44,8 +46,8 @@ impl Consumer {
 }
 
 impl Delivery {
-    /// Delivers the tokens of one stage. `session` names the run to the clouds.
-    pub fn of(tokens: &[Placed<'_>], session: &str) -> Self {
+    /// Delivers the tokens of one stage. `session` names the run to the clouds, and `environment` is the run's own.
+    pub fn of(tokens: &[Placed<'_>], session: &str, environment: &Environment) -> Self {
         let mut delivery = Self::default();
         let mut inputs = BTreeMap::new();
         for placed in tokens {
@@ -54,9 +56,8 @@ impl Delivery {
                 |other: &Placed<'_>| other.request.tag.is_some() && other.request.to.cloud() == to.cloud();
             let (account, variables) = delivery.add_files(placed, session, tokens.iter().any(is_alias));
             if tag.is_none() {
-                delivery
-                    .variables
-                    .extend(variables.into_iter().map(|(name, value)| (name.to_owned(), value)));
+                let variables = variables.into_iter().chain(for_tools(placed, environment));
+                delivery.variables.extend(variables.map(|(name, value)| (name.to_owned(), value)));
             }
             let Some(cloud) = to.cloud() else { continue };
             let input = inputs.entry(cloud).or_insert_with(|| json!({ "default": null, "aliases": {} }));
@@ -109,10 +110,7 @@ impl Delivery {
             Consumer::Google { provider, account } => {
                 let text = google_credentials(provider, account.as_deref(), &token_file);
                 let file = write(&placed.settings_file, &text);
-                // Google's client libraries read only the second.
-                let variables =
-                    vec![("GOOGLE_CREDENTIALS", text), ("GOOGLE_APPLICATION_CREDENTIALS", file.clone())];
-                (json!({ "credentials": file }), variables)
+                (json!({ "credentials": file }), vec![("GOOGLE_CREDENTIALS", text)])
             }
             Consumer::Azure { client } => {
                 let client_file = write(&placed.settings_file, client);
@@ -134,6 +132,31 @@ impl Delivery {
                 )
             }
         }
+    }
+}
+
+/// The variables for a cloud's CLI and client libraries, which do not read those of its provider. Without them, a hook or a
+/// provisioner would act as the machine.
+fn for_tools(placed: &Placed<'_>, environment: &Environment) -> Vec<(&'static str, String)> {
+    let text = |path: &Path| path.display().to_string();
+    match &placed.request.to {
+        Consumer::Google { .. } => vec![
+            ("GOOGLE_APPLICATION_CREDENTIALS", text(&placed.settings_file)),
+            ("CLOUDSDK_AUTH_CREDENTIAL_FILE_OVERRIDE", text(&placed.settings_file)),
+            ("CLOUDSDK_CONFIG", text(&placed.cli_directory)),
+        ],
+        Consumer::Azure { client } => {
+            let mut variables = vec![
+                ("AZURE_CLIENT_ID", client.clone()),
+                ("AZURE_FEDERATED_TOKEN_FILE", text(&placed.token_file)),
+                ("AZURE_CONFIG_DIR", text(&placed.cli_directory)),
+            ];
+            variables
+                .extend(environment.get("ARM_TENANT_ID").map(|tenant| ("AZURE_TENANT_ID", tenant.clone())));
+            variables
+        }
+        Consumer::Variable(name) if name == KUBE_TOKEN => vec![("HELM_KUBETOKEN", placed.token.to_owned())],
+        Consumer::Aws { .. } | Consumer::Variable(_) => Vec::new(),
     }
 }
 

@@ -86,8 +86,9 @@ mod tests {
             token_file: format!("/{}{index}", phase.as_str()).into(),
             current_token_file: format!("/token{index}").into(),
             settings_file: format!("/settings{index}").into(),
+            cli_directory: format!("/cli-{}{index}", phase.as_str()).into(),
         });
-        Ok(Delivery::of(&Vec::from_iter(placed), "run-1"))
+        Ok(Delivery::of(&Vec::from_iter(placed), "run-1", &environment(text)))
     }
 
     /// Returns the variables exported to the plan and to the apply.
@@ -131,6 +132,25 @@ mod tests {
         assert_eq!(*file, plan.variables["GOOGLE_CREDENTIALS"]);
         assert_eq!(file, file_at(&plan, "gcp", "/default/credentials"));
         assert!(!file.contains("impersonation"), "{file}");
+    }
+
+    #[test]
+    fn the_clouds_own_tools_get_the_account_without_a_tag() {
+        let text = "TFC_AZURE_PROVIDER_AUTH=true TFC_AZURE_RUN_CLIENT_ID=main ARM_TENANT_ID=tenant \
+                    TFC_AZURE_PROVIDER_AUTH_DNS=true TFC_AZURE_RUN_CLIENT_ID_DNS=dns \
+                    TFC_GCP_PROVIDER_AUTH=true TFC_GCP_WORKLOAD_PROVIDER_NAME=p \
+                    TFC_KUBERNETES_PROVIDER_AUTH=true TFC_KUBERNETES_WORKLOAD_IDENTITY_AUDIENCE=k";
+        let [plan, apply] = exported(text).unwrap();
+
+        for (of_tool, of_provider) in [
+            ("CLOUDSDK_AUTH_CREDENTIAL_FILE_OVERRIDE", "GOOGLE_APPLICATION_CREDENTIALS"),
+            ("AZURE_FEDERATED_TOKEN_FILE", "ARM_OIDC_TOKEN_FILE_PATH"),
+            ("HELM_KUBETOKEN", "KUBE_TOKEN"),
+        ] {
+            assert_eq!(apply[of_tool], apply[of_provider]);
+        }
+        assert_eq!([&plan["AZURE_CLIENT_ID"], &plan["AZURE_TENANT_ID"]], ["main", "tenant"]);
+        assert!(["CLOUDSDK_CONFIG", "AZURE_CONFIG_DIR"].iter().all(|name| plan[*name] != apply[*name]));
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Writes the files that a job needs, and builds its steps.
 
 mod apply;
+mod aws_cli;
 mod checkout;
 mod commands;
 mod confinement;
@@ -46,6 +47,7 @@ impl Runner {
             Work::Apply(apply) => apply::apply(self, job, apply, owner).await,
         }?;
         provider_cache::quiet_init(self, &run_dir, &mut spec.steps);
+        aws_cli::provide(self, &run_dir, &mut spec)?;
         Ok(spec)
     }
 
