@@ -107,6 +107,16 @@ def test_the_warning_about_fast_init_is_accepted_and_hidden(daemon, tmp_path):
     assert "address argument is required" in daemon.run("broken").expect("Plan Errored").show()["error"]
 
 
+def test_a_cancel_reaches_a_fast_init(daemon, tmp_path):
+    wait = "trap 'echo Interrupted.; exit 1' INT; echo Waiting.; while :; do sleep 0.1; done"
+    daemon.workspace("slow", PET, environment={"WAITS": "1"})
+    apply_with(daemon, future_engine(tmp_path, f'if [ "$1 $WAITS" = "init 1" ]; then {wait}; fi'))
+    run = daemon.run("slow")
+    run.wait_until("init starts", lambda: "Waiting." in run.log())
+
+    assert "Interrupted." in run.act("cancel").expect("Canceled").log()
+
+
 @pytest.mark.parametrize(
     ("behaviour", "expected"),
     [
