@@ -6,14 +6,14 @@ use axum::response::Html;
 use jiff::Timestamp;
 use wire::{AgentAttributes, AgentPoolStatus};
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::problem::Result;
 use crate::session::CurrentUser;
 
 #[derive(Template)]
 #[template(path = "agents.html")]
 struct AgentsPage {
-    frame: Layout,
+    layout: Layout,
     pools: Vec<AgentPoolStatus>,
     now: Timestamp,
 }
@@ -24,7 +24,7 @@ impl AgentsPage {
     }
 }
 
-pub(crate) async fn show(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
-    let pools = visitor.client.in_organization(&organization).agent_pools().await?;
-    page(&AgentsPage { frame: Layout::new(&visitor, &organization, "agents"), pools, now: Timestamp::now() })
+pub(crate) async fn show(user: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
+    let pools = user.client.in_organization(&organization).agent_pools().await?;
+    page(&AgentsPage { layout: Layout::new(&user, &organization, "agents"), pools, now: Timestamp::now() })
 }

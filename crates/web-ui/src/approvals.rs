@@ -5,7 +5,7 @@ use axum::extract::{Path, Query};
 use axum::response::Html;
 use wire::RunApprovals;
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::parts::{PageLinks, PageQuery};
 use crate::problem::Result;
 use crate::session::CurrentUser;
@@ -15,20 +15,20 @@ const PAGE_SIZE: u32 = 50;
 #[derive(Template)]
 #[template(path = "approvals.html")]
 struct ApprovalsPage {
-    frame: Layout,
+    layout: Layout,
     organization: String,
     runs: Vec<RunApprovals>,
     pages: PageLinks,
 }
 
 pub(crate) async fn show(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(organization): Path<String>,
     Query(query): Query<PageQuery>,
 ) -> Result<Html<String>> {
-    let (client, first) = (visitor.client.in_organization(&organization), u64::from(query.number() - 1));
+    let (client, first) = (user.client.in_organization(&organization), u64::from(query.number() - 1));
     let mut runs = client.awaited_approvals_from(first * u64::from(PAGE_SIZE), PAGE_SIZE + 1).await?;
     let pages = query.links(runs.len() > PAGE_SIZE as usize);
     runs.truncate(PAGE_SIZE as usize);
-    page(&ApprovalsPage { frame: Layout::new(&visitor, &organization, ""), organization, runs, pages })
+    page(&ApprovalsPage { layout: Layout::new(&user, &organization, ""), organization, runs, pages })
 }

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use wire::{AuditLine, AuditSentence};
 
 use crate::form::require;
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::parts::query;
 use crate::problem::{Problem, Result};
 use crate::session::CurrentUser;
@@ -19,7 +19,7 @@ use crate::session::CurrentUser;
 #[derive(Template)]
 #[template(path = "audit.html")]
 struct AuditPage {
-    frame: Layout,
+    layout: Layout,
     organization: String,
     asked: AuditQuery,
     /// The names to choose from.
@@ -85,12 +85,12 @@ impl AuditQuery {
 }
 
 pub(crate) async fn show(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(organization): Path<String>,
     Query(asked): Query<AuditQuery>,
 ) -> Result<Html<String>> {
-    require(visitor.is_owner, "read the audit log; an owner can")?;
-    let (client, filter) = (&visitor.client, asked.filter()?);
+    require(user.is_owner, "read the audit log; an owner can")?;
+    let (client, filter) = (&user.client, asked.filter()?);
     let (found, users) =
         futures::try_join!(client.audit_sentences(&filter, asked.before.as_deref()), client.users())?;
     // Removed users can be chosen once the page shows one of their entries.
@@ -102,8 +102,8 @@ pub(crate) async fn show(
     let day = |one: &AuditSentence| one.line.entry.time.to_zoned_datetime(TimeZone::UTC).date();
     let days = found.entries.chunk_by(|one, other| day(one) == day(other));
     let days = days.filter_map(|entries| Some((day(entries.first()?), entries.to_vec()))).collect();
-    let frame = Layout::new(&visitor, &organization, "audit");
-    page(&AuditPage { frame, organization, asked, users: users.into_iter().collect(), days, older })
+    let layout = Layout::new(&user, &organization, "audit");
+    page(&AuditPage { layout, organization, asked, users: users.into_iter().collect(), days, older })
 }
 
 /// The attributes that were set, with their values where the log has them.

@@ -37,11 +37,11 @@ pub(crate) fn chosen_at(headers: &HeaderMap) -> Option<Timestamp> {
 }
 
 pub(crate) async fn submit(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path((organization, id, action)): Path<(String, String, Action)>,
     Form(form): Form<Submitted>,
 ) -> Result<Response> {
-    let client = visitor.client.in_organization(&organization);
+    let client = user.client.in_organization(&organization);
     let selected = form.all(RUN_FIELD).into_iter().map(parse_field).collect::<Option<Vec<_>>>();
     let selected = selected.filter(|runs| !runs.is_empty()).ok_or_else(|| invalid("No run was selected."))?;
     let change = client.change(&id, false).await?;

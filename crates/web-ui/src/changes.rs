@@ -15,8 +15,8 @@ use wire::{ChangeReview, ChangeRun, ChangeSummary, NextStep};
 use crate::change_actions;
 use crate::change_forms::{ChangeForms, is_confirmable};
 use crate::change_stages::{self, RolloutStep};
-use crate::frame::{Layout, page};
 use crate::graph::{Graph, Step};
+use crate::layout::{Layout, page};
 use crate::parts::{PageLinks, PageQuery};
 use crate::plan::{Blocks, PlanQuery, Plans};
 use crate::problem::Result;
@@ -32,25 +32,25 @@ const MAX_LISTED_DESTROYS: usize = 10;
 #[derive(Template)]
 #[template(path = "change_list.html")]
 struct ListPage {
-    frame: Layout,
+    layout: Layout,
     changes: Vec<ChangeSummary>,
     pages: PageLinks,
 }
 
 pub(crate) async fn list(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(organization): Path<String>,
     Query(query): Query<PageQuery>,
 ) -> Result<Html<String>> {
-    let found = visitor.client.in_organization(&organization).list_changes(query.number(), PAGE_SIZE).await?;
+    let found = user.client.in_organization(&organization).list_changes(query.number(), PAGE_SIZE).await?;
     let pages = query.links(found.has_more);
-    page(&ListPage { frame: Layout::new(&visitor, &organization, "changes"), changes: found.changes, pages })
+    page(&ListPage { layout: Layout::new(&user, &organization, "changes"), changes: found.changes, pages })
 }
 
 #[derive(Template)]
 #[template(path = "change.html")]
 struct ChangePage<'a> {
-    frame: Layout,
+    layout: Layout,
     organization: &'a str,
     change: &'a ChangeReview,
     graph: Graph<'a>,
@@ -88,7 +88,7 @@ impl SectionView<'_> {
 
 impl<'a> ChangePage<'a> {
     fn new(
-        visitor: &CurrentUser,
+        user: &CurrentUser,
         organization: &'a str,
         change: &'a ChangeReview,
         query: PlanQuery,
@@ -103,7 +103,7 @@ impl<'a> ChangePage<'a> {
             link: link(organization, run),
         };
         let graph = Graph::of(&Vec::from_iter(change.runs.iter().map(step)));
-        let frame = Layout::new(visitor, organization, "changes");
+        let layout = Layout::new(user, organization, "changes");
         let names = change.workspaces();
         let link = |plan: usize| change.runs.get(plan).map(|run| link(organization, run)).unwrap_or_default();
         let (plans, mut listed) = (Plans { names: &names, link: &link }, HashSet::new());
@@ -124,7 +124,7 @@ impl<'a> ChangePage<'a> {
             sections: edits.iter().flat_map(|edits| &edits.sections).enumerate().map(view).collect(),
             drift: edits.map(|edits| plans.blocks("drift", &edits.drift)).unwrap_or_default(),
             warnings: edits.map_or(&[], |edits| &edits.warnings),
-            frame,
+            layout,
             organization,
             change,
             graph,
@@ -220,7 +220,7 @@ fn link(organization: &str, run: &ChangeRun) -> String {
 }
 
 pub(crate) async fn show(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path((organization, id)): Path<(String, String)>,
     Query(query): Query<PlanQuery>,
     headers: HeaderMap,
@@ -228,8 +228,8 @@ pub(crate) async fn show(
     if id == "drifted" {
         return Ok(Redirect::to(safe_redirect(&format!("/app/{organization}/drift"))).into_response());
     }
-    let client = visitor.client.in_organization(&organization);
+    let client = user.client.in_organization(&organization);
     let change = client.change_with_edits(&id, &query.filter()?, false).await?;
-    Ok(page(&ChangePage::new(&visitor, &organization, &change, query, change_actions::chosen_at(&headers)))?
+    Ok(page(&ChangePage::new(&user, &organization, &change, query, change_actions::chosen_at(&headers)))?
         .into_response())
 }

@@ -41,11 +41,11 @@ pub(crate) fn is_applying(run: &Run) -> bool {
 
 /// Redirects to the run, or to the one that takes its place.
 pub(crate) async fn act(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(ActionPath { organization, workspace, run, action }): Path<ActionPath>,
     Form(form): Form<Submitted>,
 ) -> Result<Redirect> {
-    let client = &visitor.client;
+    let client = &user.client;
     let (shown, details) = client.run_view(&run).await?;
     if !shown.is_in(&organization, &workspace) {
         return Err(Problem::not_found(format!("The workspace {workspace} has no run {run}.")));

@@ -13,7 +13,7 @@ use wire::{ChangeReview, DriftStatus, WorkspaceDrift};
 
 use crate::fields::Submitted;
 use crate::form::invalid;
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::outcome::{Notice, Outcome};
 use crate::plan::{Blocks, Plans};
 use crate::problem::{Result, unless_hidden};
@@ -26,7 +26,7 @@ const MAX_NAMED: usize = 30;
 #[derive(Template)]
 #[template(path = "drift.html")]
 struct DriftPage<'a> {
-    frame: Layout,
+    layout: Layout,
     organization: &'a str,
     /// Set on the page of one workspace.
     head: Option<WorkspaceHeader>,
@@ -51,7 +51,7 @@ const fn has_patterns(drift: &WorkspaceDrift) -> bool {
 
 impl<'a> DriftPage<'a> {
     fn new(
-        frame: Layout,
+        layout: Layout,
         organization: &'a str,
         head: Option<WorkspaceHeader>,
         all: &'a [WorkspaceDrift],
@@ -74,7 +74,7 @@ impl<'a> DriftPage<'a> {
         let mut changed = edits.map(|edits| plans.blocks("drift", &edits.drift)).unwrap_or_default();
         changed.blocks.iter_mut().take(MAX_NAMED).for_each(|block| block.is_open = block.rows.is_some());
         let warnings = edits.map_or(&[][..], |edits| &edits.warnings);
-        Self { frame, organization, head, all, checks, names, warnings, changed, corrections }
+        Self { layout, organization, head, all, checks, names, warnings, changed, corrections }
     }
 
     fn drifted(&self) -> Vec<&WorkspaceDrift> {
@@ -164,15 +164,15 @@ impl<'a> DriftPage<'a> {
 }
 
 pub(crate) async fn of_organization(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(organization): Path<String>,
 ) -> Result<Html<String>> {
-    let client = visitor.client.in_organization(&organization);
+    let client = user.client.in_organization(&organization);
     let mut all = client.drift(None).await?;
     all.sort_by_key(|drift| (!has_findings(drift), drift.check.status == DriftStatus::Clean));
     let checks = client.change_with_edits("drifted", &review::Filter::default(), false).await?;
     page(&DriftPage::new(
-        Layout::new(&visitor, &organization, "drift"),
+        Layout::new(&user, &organization, "drift"),
         &organization,
         None,
         &all,
@@ -180,11 +180,8 @@ pub(crate) async fn of_organization(
     ))
 }
 
-pub(crate) async fn of_workspace(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
-) -> Result<Html<String>> {
-    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "drift").await?;
+pub(crate) async fn of_workspace(user: CurrentUser, Path(path): Path<WorkspacePath>) -> Result<Html<String>> {
+    let (client, layout, head) = WorkspaceHeader::of(&user, &path, "drift").await?;
     let all = client.drift(Some(&head.workspace.id)).await?;
     let checks = match all
         .first()
@@ -194,7 +191,7 @@ pub(crate) async fn of_workspace(
         Some(run) => unless_hidden(client.change_with_edits(run, &review::Filter::default(), false).await)?,
         None => None,
     };
-    page(&DriftPage::new(frame, &place.organization, Some(head), &all, checks.as_ref()))
+    page(&DriftPage::new(layout, &path.organization, Some(head), &all, checks.as_ref()))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -206,13 +203,13 @@ pub(crate) enum Action {
 }
 
 pub(crate) async fn submit(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path((organization, action)): Path<(String, Action)>,
     headers: HeaderMap,
     address: Uri,
     Form(form): Form<Submitted>,
 ) -> Result<Response> {
-    let client = visitor.client.in_organization(&organization);
+    let client = user.client.in_organization(&organization);
     let named = form.all("workspace.");
     let mut selected = client.drift(None).await?;
     selected.retain(|drift| named.contains(&drift.id.as_str()));

@@ -11,7 +11,7 @@ use client::ClientError;
 use crate::bidi::neutralized;
 use crate::fields::Submitted;
 use crate::form_key;
-use crate::frame::Layout;
+use crate::layout::Layout;
 use crate::problem::{Problem, Result};
 
 /// The lines of a text area that are not blank.
@@ -126,7 +126,7 @@ pub(crate) struct Deletion {
 #[derive(Template)]
 #[template(path = "form.html")]
 pub(crate) struct FormPage {
-    frame: Layout,
+    layout: Layout,
     title: String,
     /// The label and path of the page that the form was opened from.
     parent: (String, String),
@@ -139,14 +139,14 @@ pub(crate) struct FormPage {
 
 impl FormPage {
     pub(crate) fn new(
-        frame: Layout,
+        layout: Layout,
         title: impl Into<String>,
         parent: (String, String),
         fields: Vec<Field>,
     ) -> Self {
         let (title, parent) = (neutralized(title.into()), (neutralized(parent.0), parent.1));
         Self {
-            frame,
+            layout,
             title,
             parent,
             fields,
@@ -172,10 +172,10 @@ impl FormPage {
     /// After a refusal, the fields that the user changed keep their values, except for secrets. Unlike on other pages, values are
     /// not [`neutralized`], because they are submitted again.
     pub(crate) fn show(mut self) -> Result<Response> {
-        for notice in &mut self.frame.outcome.notices {
+        for notice in &mut self.layout.outcome.notices {
             notice.text = neutralized(std::mem::take(&mut notice.text));
         }
-        if let Some((_, refused)) = &self.frame.outcome.refused {
+        if let Some((_, refused)) = &self.layout.outcome.refused {
             for field in self.fields.iter_mut().filter(|field| field.is_edited(refused)) {
                 if field.is_secret {
                     self.dropped_secret = true;

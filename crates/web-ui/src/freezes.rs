@@ -10,7 +10,7 @@ use wire::{Freeze, NewFreeze, RunApprovals};
 
 use crate::fields::Submitted;
 use crate::form::{Field, FormPage, invalid, lines, require};
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::problem::{Problem, Result};
 use crate::session::CurrentUser;
 
@@ -27,7 +27,7 @@ const DURATIONS: [(&str, &str); 6] = [
 #[derive(Template)]
 #[template(path = "freezes.html")]
 struct FreezesPage {
-    frame: Layout,
+    layout: Layout,
     organization: String,
     /// Each with the applies that its end starts, if the user can end it.
     freezes: Vec<(Freeze, Option<Vec<RunApprovals>>)>,
@@ -35,26 +35,21 @@ struct FreezesPage {
     owners: Vec<String>,
 }
 
-pub(crate) async fn list(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
-    let (client, mut freezes) = (visitor.client.in_organization(&organization), Vec::new());
+pub(crate) async fn list(user: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
+    let (client, mut freezes) = (user.client.in_organization(&organization), Vec::new());
     for freeze in client.freezes().await? {
-        let can_end = visitor.is_owner && freeze.started_by.is_some();
+        let can_end = user.is_owner && freeze.started_by.is_some();
         let applies = if can_end { Some(client.frozen_applies(&freeze.name).await?) } else { None };
         freezes.push((freeze, applies));
     }
-    let owners = if visitor.is_owner { Vec::new() } else { owners(&client).await.unwrap_or_default() };
-    page(&FreezesPage {
-        frame: Layout::new(&visitor, &organization, "freezes"),
-        organization,
-        freezes,
-        owners,
-    })
+    let owners = if user.is_owner { Vec::new() } else { owners(&client).await.unwrap_or_default() };
+    page(&FreezesPage { layout: Layout::new(&user, &organization, "freezes"), organization, freezes, owners })
 }
 
 impl FreezesPage {
     /// Whether the user has just tried to end this freeze.
     fn is_refused(&self, freeze: &Freeze) -> bool {
-        self.frame.outcome.typed("end", "name") == freeze.name
+        self.layout.outcome.typed("end", "name") == freeze.name
     }
 }
 
@@ -68,8 +63,8 @@ fn path(organization: &str) -> String {
     format!("/app/{organization}/freezes")
 }
 
-fn form(visitor: &CurrentUser, organization: &str, workspaces: &str) -> Result<FormPage> {
-    require(visitor.is_owner, "start a freeze; an owner can")?;
+fn form(user: &CurrentUser, organization: &str, workspaces: &str) -> Result<FormPage> {
+    require(user.is_owner, "start a freeze; an owner can")?;
     let fields = vec![
         Field::area("workspaces", "Workspaces", workspaces)
             .required(true)
@@ -78,9 +73,9 @@ fn form(visitor: &CurrentUser, organization: &str, workspaces: &str) -> Result<F
         Field::select("until", "Duration", "", DURATIONS)
             .help("Plans continue, and so do applies that have already started."),
     ];
-    let (frame, parent) =
-        (Layout::new(visitor, organization, "freezes"), ("Freezes".to_owned(), path(organization)));
-    Ok(FormPage::new(frame, "Freeze applies", parent, fields).button("Start the freeze"))
+    let (layout, parent) =
+        (Layout::new(user, organization, "freezes"), ("Freezes".to_owned(), path(organization)));
+    Ok(FormPage::new(layout, "Freeze applies", parent, fields).button("Start the freeze"))
 }
 
 #[derive(Deserialize)]
@@ -90,19 +85,19 @@ pub(crate) struct NewQuery {
 }
 
 pub(crate) async fn new(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(organization): Path<String>,
     Query(NewQuery { workspaces }): Query<NewQuery>,
 ) -> Result<Response> {
-    form(&visitor, &organization, &workspaces)?.show()
+    form(&user, &organization, &workspaces)?.show()
 }
 
 pub(crate) async fn start(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(organization): Path<String>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let form = form(&visitor, &organization, "")?;
+    let form = form(&user, &organization, "")?;
     let hours = submitted.text("until");
     if DURATIONS.iter().all(|(known, _)| *known != hours) {
         return Err(invalid("Choose one of the durations."));
@@ -112,7 +107,7 @@ pub(crate) async fn start(
         reason: submitted.text("reason"),
         until: hours.parse().ok().map(|hours| Timestamp::now() + SignedDuration::from_hours(hours)),
     };
-    form.finish(&submitted, async { visitor.client.start_freeze(&freeze).await.map(|_| path(&organization)) })
+    form.finish(&submitted, async { user.client.start_freeze(&freeze).await.map(|_| path(&organization)) })
         .await
 }
 
@@ -122,15 +117,15 @@ fn released(applies: &[RunApprovals]) -> Vec<(&String, &Option<String>)> {
 }
 
 pub(crate) async fn end(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(organization): Path<String>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Redirect> {
-    require(visitor.is_owner, "end a freeze; an owner can")?;
+    require(user.is_owner, "end a freeze; an owner can")?;
     let name = submitted.text("name");
-    if !submitted.has_shown(&released(&visitor.client.frozen_applies(&name).await?)) {
+    if !submitted.has_shown(&released(&user.client.frozen_applies(&name).await?)) {
         return Err(Problem::changed("The plans that this releases have changed"));
     }
-    visitor.client.end_freeze(&name).await?;
+    user.client.end_freeze(&name).await?;
     Ok(Redirect::to(&path(&organization)))
 }

@@ -5,8 +5,8 @@ use axum::extract::Path;
 use axum::response::Html;
 use wire::Governance;
 
-use crate::frame::{Layout, page};
 use crate::graph::{Graph, Step};
+use crate::layout::{Layout, page};
 use crate::problem::Result;
 use crate::session::CurrentUser;
 use crate::workspace_head::{WorkspaceHeader, WorkspacePath, workspace_path};
@@ -14,15 +14,15 @@ use crate::workspace_head::{WorkspaceHeader, WorkspacePath, workspace_path};
 #[derive(Template)]
 #[template(path = "governance.html")]
 struct GovernancePage<'p> {
-    frame: Layout,
+    layout: Layout,
     head: &'p WorkspaceHeader,
     organization: &'p str,
     governance: &'p Governance,
     graph: Graph<'p>,
 }
 
-pub(crate) async fn show(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Html<String>> {
-    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "governance").await?;
+pub(crate) async fn show(user: CurrentUser, Path(path): Path<WorkspacePath>) -> Result<Html<String>> {
+    let (client, layout, head) = WorkspaceHeader::of(&user, &path, "governance").await?;
     let governance = client.governance(&head.workspace.id).await?;
     let (own, upstream) = (std::slice::from_ref(&head.workspace.name), &governance.upstream[..]);
     let columns = [
@@ -35,10 +35,10 @@ pub(crate) async fn show(visitor: CurrentUser, Path(place): Path<WorkspacePath>)
         columns.into_iter().filter(|column| !column.0.is_empty()).enumerate()
     {
         steps.extend(names.iter().map(|workspace| {
-            let link = format!("{}/governance", workspace_path(&place.organization, workspace));
+            let link = format!("{}/governance", workspace_path(&path.organization, workspace));
             Step { workspace, depends_on, level, label, tone, link }
         }));
     }
-    let (organization, graph) = (&place.organization, Graph::of(&steps));
-    page(&GovernancePage { frame, head: &head, organization, governance: &governance, graph })
+    let (organization, graph) = (&path.organization, Graph::of(&steps));
+    page(&GovernancePage { layout, head: &head, organization, governance: &governance, graph })
 }

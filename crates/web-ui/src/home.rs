@@ -8,7 +8,7 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use serde::Deserialize;
 use wire::{Overview, OverviewItem, Turn, WorkspaceCounts};
 
-use crate::frame::{Layout, frame_of, page};
+use crate::layout::{Layout, layout_of, page};
 use crate::problem::Result;
 use crate::session::CurrentUser;
 use crate::workspace_head::workspace_path;
@@ -16,7 +16,7 @@ use crate::workspace_head::workspace_path;
 #[derive(Template)]
 #[template(path = "home.html")]
 struct HomePage {
-    frame: Layout,
+    layout: Layout,
     organization: String,
     overview: Overview,
     shows_all: bool,
@@ -51,38 +51,37 @@ pub(crate) struct HomeQuery {
 }
 
 pub(crate) async fn show(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(organization): Path<String>,
     Query(query): Query<HomeQuery>,
 ) -> Result<Response> {
     let shows_all = query.show == "all";
-    let overview = visitor.client.in_organization(&organization).overview(shows_all).await?;
+    let overview = user.client.in_organization(&organization).overview(shows_all).await?;
     // That page says how to create the first workspace, or whom to ask for access.
     if overview.workspaces == 0 && overview.parts().iter().all(|(_, list)| list.total == 0) {
         return Ok(Redirect::to(&format!("/app/{organization}/workspaces")).into_response());
     }
-    let frame = Layout::new(&visitor, &organization, "");
-    Ok(page(&HomePage { frame, organization, overview, shows_all })?.into_response())
+    let layout = Layout::new(&user, &organization, "");
+    Ok(page(&HomePage { layout, organization, overview, shows_all })?.into_response())
 }
 
 #[derive(Template)]
 #[template(path = "organizations.html")]
 struct OrganizationsPage {
-    frame: Layout,
+    layout: Layout,
     organizations: BTreeMap<String, WorkspaceCounts>,
 }
 
 /// Lists the user's organizations, or redirects to the only one.
-pub(crate) async fn organizations(visitor: CurrentUser) -> Result<Response> {
-    let names = visitor.client.organizations().await?;
+pub(crate) async fn organizations(user: CurrentUser) -> Result<Response> {
+    let names = user.client.organizations().await?;
     if let [one] = names.as_slice() {
         return Ok(Redirect::to(&format!("/app/{one}")).into_response());
     }
     let mut organizations = BTreeMap::new();
     for name in names {
-        let counts = visitor.client.in_organization(&name).workspace_counts().await?;
+        let counts = user.client.in_organization(&name).workspace_counts().await?;
         organizations.insert(name, counts);
     }
-    Ok(page(&OrganizationsPage { frame: frame_of(&visitor, "organizations"), organizations })?
-        .into_response())
+    Ok(page(&OrganizationsPage { layout: layout_of(&user, "organizations"), organizations })?.into_response())
 }

@@ -8,7 +8,7 @@
 //!
 //! ```text
 //! site        shared state         · guard   security headers and CSRF protection
-//! session     the session cookie   · frame   the shared layout
+//! session     the session cookie   · layout  the shared layout
 //! sign_in     sign-in with a token or a link
 //! account     single sign-on with OpenID Connect
 //! login       `terraform login`
@@ -50,12 +50,12 @@ mod drift;
 mod fields;
 mod form;
 mod form_key;
-mod frame;
 mod freezes;
 mod governance;
 mod graph;
 mod guard;
 mod home;
+mod layout;
 mod live;
 mod lock;
 mod log;
@@ -121,7 +121,7 @@ pub fn router(site: Site) -> Router {
         .route("/app/settings/tokens/revoke", post(tokens::revoke))
         .route(wire::LOGIN.authz, get(login::consent_page).post(login::approve))
         .route("/app/events", get(live::changes))
-        .route("/app/assets/{version}/{name}", get(frame::serve_asset))
+        .route("/app/assets/{version}/{name}", get(layout::serve_asset))
         .route("/app/{organization}", get(home::show))
         .route("/app/{organization}/workspaces", get(workspaces::list))
         .route("/app/{organization}/changes", get(changes::list))

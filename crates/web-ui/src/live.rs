@@ -24,8 +24,8 @@ fn last_event_id(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// Relays the API's change events that the user may see.
-pub(crate) async fn changes(visitor: CurrentUser, headers: HeaderMap) -> Result<Response> {
-    let events = visitor.client.changes(last_event_id(&headers)).await?;
+pub(crate) async fn changes(user: CurrentUser, headers: HeaderMap) -> Result<Response> {
+    let events = user.client.changes(last_event_id(&headers)).await?;
     let kind = [(header::CONTENT_TYPE, HeaderValue::from_static("text/event-stream"))];
     Ok((UNBUFFERED, kind, Body::from_stream(events)).into_response())
 }
@@ -39,14 +39,14 @@ pub(crate) struct OffsetQuery {
 
 /// Streams a log as `lines` events, followed by `end`. Each holds HTML, and the event ID is the next byte offset.
 pub(crate) async fn log(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(of): Path<LogPath>,
     Query(OffsetQuery { from }): Query<OffsetQuery>,
     headers: HeaderMap,
 ) -> Result<impl IntoResponse> {
     let stage = stage_of(&of.stage)?;
     let from = last_event_id(&headers).and_then(|id| id.parse().ok()).unwrap_or(from);
-    let log = visitor.client.follow_log(&of.run, stage, from);
+    let log = user.client.follow_log(&of.run, stage, from);
     let events = stream::unfold(Some((log, Lines::at(from))), |following| async move {
         let (mut log, mut lines) = following?;
         loop {

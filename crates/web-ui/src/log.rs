@@ -9,7 +9,7 @@ use client::{Client, ClientError, LogPosition, Stage};
 use futures::stream;
 use serde::Deserialize;
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::log_lines::{Line, Lines, markup};
 use crate::problem::{Problem, Result};
 use crate::run_path::RunPath;
@@ -104,8 +104,8 @@ impl Excerpt {
 #[derive(Template)]
 #[template(path = "log.html")]
 struct LogPage {
-    frame: Layout,
-    place: RunPath,
+    layout: Layout,
+    path: RunPath,
     stage: Stage,
     part: Excerpt,
     /// The search text; empty when not searching.
@@ -122,12 +122,12 @@ pub(crate) struct LogQuery {
 }
 
 pub(crate) async fn show(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(of): Path<LogPath>,
     Query(wanted): Query<LogQuery>,
 ) -> Result<Html<String>> {
     let stage = stage_of(&of.stage)?;
-    let client = &visitor.client;
+    let client = &user.client;
     let mut is_cut = false;
     let part = match wanted {
         LogQuery { ref find, .. } if !find.is_empty() => {
@@ -141,19 +141,19 @@ pub(crate) async fn show(
         }
         LogQuery { .. } => Excerpt::read(client, &of.run, stage, LogPosition::Last(CHUNK_BYTES)).await?,
     };
-    let frame = Layout::new(&visitor, &of.organization, "workspaces");
-    let place = RunPath { organization: of.organization, workspace: of.workspace, run: of.run };
-    page(&LogPage { frame, place, stage, part, find: wanted.find, is_cut })
+    let layout = Layout::new(&user, &of.organization, "workspaces");
+    let path = RunPath { organization: of.organization, workspace: of.workspace, run: of.run };
+    page(&LogPage { layout, path, stage, part, find: wanted.find, is_cut })
 }
 
 /// Returns the lines before an offset, as an HTML fragment for the script.
 pub(crate) async fn part(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(of): Path<LogPath>,
     Query(wanted): Query<LogQuery>,
 ) -> Result<Html<String>> {
     let end = wanted.before.unwrap_or_default();
-    let part = Excerpt::before(&visitor.client, &of.run, stage_of(&of.stage)?, end).await?;
+    let part = Excerpt::before(&user.client, &of.run, stage_of(&of.stage)?, end).await?;
     Ok(Html(part.markup()))
 }
 
@@ -191,15 +191,15 @@ pub(crate) struct DownloadQuery {
 
 /// Downloads the log as plain text, or with `colors`, as it was written.
 pub(crate) async fn raw(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(of): Path<LogPath>,
     Query(DownloadQuery { colors }): Query<DownloadQuery>,
 ) -> Result<Response> {
     let stage = stage_of(&of.stage)?;
     // Read the first chunk before sending headers, so that an error gets the right status.
-    let first = visitor.client.log_part(&of.run, stage, LogPosition::At(0)).await?;
+    let first = user.client.log_part(&of.run, stage, LogPosition::At(0)).await?;
     let name = format!("attachment; filename=\"{}-{stage}.log\"", file_name_prefix(&of.run));
-    let (client, run) = (visitor.client, of.run);
+    let (client, run) = (user.client, of.run);
     let filter = (!colors).then(|| text::terminal::Filter::new(false));
     let pieces = stream::try_unfold((Some(first), filter), move |(part, mut filter)| {
         let (client, run) = (client.clone(), run.clone());

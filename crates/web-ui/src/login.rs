@@ -18,7 +18,7 @@ use sha2::{Digest as _, Sha256};
 use url::form_urlencoded::Serializer;
 use wire::{LOGIN, NewToken};
 
-use crate::frame::page;
+use crate::layout::page;
 use crate::problem::{Problem, Result};
 use crate::session::CurrentUser;
 use crate::site::Consent;
@@ -62,22 +62,21 @@ struct LoginPage {
 }
 
 pub(crate) async fn consent_page(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Query(asked): Query<AuthorizationRequest>,
 ) -> Result<Response> {
     let policy = guard::policy_with_form_to(&asked.checked()?.redirect_uri);
-    Ok(([(header::CONTENT_SECURITY_POLICY, policy)], page(&LoginPage { user: visitor.name })?)
-        .into_response())
+    Ok(([(header::CONTENT_SECURITY_POLICY, policy)], page(&LoginPage { user: user.name })?).into_response())
 }
 
 pub(crate) async fn approve(
     State(site): State<Site>,
-    visitor: CurrentUser,
+    user: CurrentUser,
     Query(asked): Query<AuthorizationRequest>,
 ) -> Result<Redirect> {
     let AuthorizationRequest { redirect_uri: back, state, code_challenge: challenge, .. } =
         asked.checked()?;
-    let consent = Consent { client: visitor.client, user: visitor.id, challenge, redirect_uri: back.clone() };
+    let consent = Consent { client: user.client, user: user.id, challenge, redirect_uri: back.clone() };
     let code = site.consents().issue(consent, Timestamp::now())?;
     let query = Serializer::new(String::new()).extend_pairs([("code", code), ("state", state)]).finish();
     Ok(Redirect::to(&format!("{back}?{query}")))

@@ -5,22 +5,22 @@ use axum::extract::Path;
 use axum::response::Html;
 use wire::RegistryModule;
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::problem::Result;
 use crate::session::CurrentUser;
 
 #[derive(Template)]
 #[template(path = "modules.html")]
 struct ModulesPage {
-    frame: Layout,
+    layout: Layout,
     /// The part of a module's source before its name: `HOST/ORGANIZATION`.
     registry: String,
     modules: Vec<RegistryModule>,
 }
 
-pub(crate) async fn show(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
-    let client = visitor.client.in_organization(&organization);
+pub(crate) async fn show(user: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
+    let client = user.client.in_organization(&organization);
     let (modules, registry) =
         (client.modules().await?, format!("{}/{organization}", client.address().authority()));
-    page(&ModulesPage { frame: Layout::new(&visitor, &organization, "modules"), registry, modules })
+    page(&ModulesPage { layout: Layout::new(&user, &organization, "modules"), registry, modules })
 }

@@ -6,7 +6,7 @@ use axum::response::Html;
 use client::Member;
 use wire::{ConfiguredPolicySet, PolicySet, Team, TokenStatus, UserStatus};
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::problem::Result;
 use crate::session::CurrentUser;
 use crate::tokens::TokenTable;
@@ -14,7 +14,7 @@ use crate::tokens::TokenTable;
 #[derive(Template)]
 #[template(path = "people.html")]
 struct PeoplePage {
-    frame: Layout,
+    layout: Layout,
     members: Vec<Member>,
     teams: Vec<Team>,
     organization: String,
@@ -36,24 +36,24 @@ impl PeoplePage {
     }
 }
 
-pub(crate) async fn people(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
-    let client = visitor.client.in_organization(&organization);
+pub(crate) async fn people(user: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
+    let client = user.client.in_organization(&organization);
     let (members, teams) = futures::try_join!(client.members(), client.teams())?;
-    let frame = Layout::new(&visitor, &organization, "people");
-    let (users, mut tokens) = if visitor.is_owner {
+    let layout = Layout::new(&user, &organization, "people");
+    let (users, mut tokens) = if user.is_owner {
         futures::try_join!(client.users(), client.revocable_tokens())?
     } else {
         Default::default()
     };
     tokens.retain(TokenStatus::is_shared);
     let table = TokenTable { tokens, back: format!("/app/{organization}/people") };
-    page(&PeoplePage { frame, members: members.items, teams: teams.items, organization, users, table })
+    page(&PeoplePage { layout, members: members.items, teams: teams.items, organization, users, table })
 }
 
 #[derive(Template)]
 #[template(path = "policies.html")]
 struct PoliciesPage {
-    frame: Layout,
+    layout: Layout,
     /// The sets defined in the config file.
     configured: Vec<ConfiguredPolicySet>,
     /// The API-managed sets.
@@ -71,9 +71,9 @@ impl PoliciesPage {
     }
 }
 
-pub(crate) async fn policies(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
-    let client = visitor.client.in_organization(&organization);
+pub(crate) async fn policies(user: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
+    let client = user.client.in_organization(&organization);
     let (configured, sets) = futures::try_join!(client.configured_policy_sets(), client.policy_sets())?;
-    let frame = Layout::new(&visitor, &organization, "policies");
-    page(&PoliciesPage { frame, configured, sets: sets.items })
+    let layout = Layout::new(&user, &organization, "policies");
+    page(&PoliciesPage { layout, configured, sets: sets.items })
 }

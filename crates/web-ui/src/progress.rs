@@ -6,7 +6,7 @@ use axum::extract::Path;
 use axum::response::Html;
 use client::{Client, Progress, Run, Stage};
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::problem::{Problem, Result};
 use crate::run_path::RunPath;
 use crate::session::CurrentUser;
@@ -28,8 +28,8 @@ pub(crate) struct Section {
 #[derive(Template)]
 #[template(path = "progress_page.html")]
 struct FullList {
-    frame: Layout,
-    place: RunPath,
+    layout: Layout,
+    path: RunPath,
     section: Section,
 }
 
@@ -49,27 +49,27 @@ struct Segment {
 }
 
 /// Fetches the run page's section. The run must stay readable without it, so errors are ignored.
-pub(crate) async fn section(client: &Client, run: &Run, place: &RunPath) -> Option<Section> {
+pub(crate) async fn section(client: &Client, run: &Run, path: &RunPath) -> Option<Section> {
     if run.progress(Stage::Apply) != Progress::Begun {
         return None;
     }
-    fetch(client, place, true).await.ok().filter(|section| section.progress.total > 0)
+    fetch(client, path, true).await.ok().filter(|section| section.progress.total > 0)
 }
 
 /// Renders only the section, which the script polls.
-pub(crate) async fn part(visitor: CurrentUser, Path(place): Path<RunPath>) -> Result<Html<String>> {
-    page(&fetch(&visitor.client, &place, true).await?)
+pub(crate) async fn part(user: CurrentUser, Path(path): Path<RunPath>) -> Result<Html<String>> {
+    page(&fetch(&user.client, &path, true).await?)
 }
 
-pub(crate) async fn show(visitor: CurrentUser, Path(place): Path<RunPath>) -> Result<Html<String>> {
-    let section = fetch(&visitor.client, &place, false).await?;
-    page(&FullList { frame: Layout::new(&visitor, &place.organization, "workspaces"), place, section })
+pub(crate) async fn show(user: CurrentUser, Path(path): Path<RunPath>) -> Result<Html<String>> {
+    let section = fetch(&user.client, &path, false).await?;
+    page(&FullList { layout: Layout::new(&user, &path.organization, "workspaces"), path, section })
 }
 
-async fn fetch(client: &Client, place: &RunPath, is_brief: bool) -> Result<Section> {
-    let progress = client.apply_progress(&place.run, is_brief.then_some(LISTED)).await?;
+async fn fetch(client: &Client, path: &RunPath, is_brief: bool) -> Result<Section> {
+    let progress = client.apply_progress(&path.run, is_brief.then_some(LISTED)).await?;
     let progress = progress.ok_or_else(|| Problem::not_found("This run has no apply log."))?;
-    Ok(Section { progress, address: place.address(), is_brief })
+    Ok(Section { progress, address: path.address(), is_brief })
 }
 
 impl Section {

@@ -7,7 +7,7 @@ use review::edits::Row;
 use serde::Deserialize;
 use wire::ResourceDetails;
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::parts::{PageLinks, query};
 use crate::problem::Result;
 use crate::session::CurrentUser;
@@ -61,7 +61,7 @@ pub(crate) fn link(workspace: &str, address: &str) -> String {
 #[derive(Template)]
 #[template(path = "resource.html")]
 struct ResourcePage {
-    frame: Layout,
+    layout: Layout,
     head: WorkspaceHeader,
     resource: ResourceDetails,
     rows: Vec<Row>,
@@ -76,16 +76,16 @@ pub(crate) struct DetailsQuery {
 }
 
 pub(crate) async fn show(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
+    user: CurrentUser,
+    Path(path): Path<WorkspacePath>,
     Query(wanted): Query<DetailsQuery>,
 ) -> Result<Html<String>> {
-    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "state").await?;
+    let (client, layout, head) = WorkspaceHeader::of(&user, &path, "state").await?;
     let lists_all = wanted.history == "all";
     let limit = if lists_all { ALL_CHANGES } else { RECENT_CHANGES };
     let mut resource = client.resource(&head.workspace.id, wanted.address.trim(), limit).await?;
     let rows = resource.lines.drain(..).map(Row::from).collect();
-    page(&ResourcePage { frame, head, resource, rows, lists_all })
+    page(&ResourcePage { layout, head, resource, rows, lists_all })
 }
 
 #[cfg(test)]

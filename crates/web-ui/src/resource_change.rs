@@ -7,7 +7,7 @@ use review::edits::Row;
 use review::{Action, OutputAction, printable};
 use serde::Deserialize;
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::problem::{Problem, Result};
 use crate::run_path::RunPath;
 use crate::session::CurrentUser;
@@ -25,8 +25,8 @@ pub(crate) struct ResourceChangePath {
 #[derive(Template)]
 #[template(path = "resource_change.html")]
 struct ChangePage {
-    frame: Layout,
-    place: RunPath,
+    layout: Layout,
+    path: RunPath,
     address: String,
     sentence: String,
     note: String,
@@ -34,8 +34,8 @@ struct ChangePage {
     rows: Vec<Row>,
 }
 
-pub(crate) async fn show(visitor: CurrentUser, Path(of): Path<ResourceChangePath>) -> Result<Html<String>> {
-    let (client, gone) = (&visitor.client, || Problem::not_found("The plan has no such change."));
+pub(crate) async fn show(user: CurrentUser, Path(of): Path<ResourceChangePath>) -> Result<Html<String>> {
+    let (client, gone) = (&user.client, || Problem::not_found("The plan has no such change."));
     let review = client.review(&of.run).await?.ok_or_else(gone)?;
     let (sentence, note, mut values) = if of.list == "outputs" {
         let words = match review.outputs.get(of.place).ok_or_else(gone)?.action {
@@ -60,8 +60,8 @@ pub(crate) async fn show(visitor: CurrentUser, Path(of): Path<ResourceChangePath
     };
     let values = values.pop().ok_or_else(gone)?;
     page(&ChangePage {
-        frame: Layout::new(&visitor, &of.organization, "workspaces"),
-        place: RunPath { organization: of.organization, workspace: of.workspace, run: of.run },
+        layout: Layout::new(&user, &of.organization, "workspaces"),
+        path: RunPath { organization: of.organization, workspace: of.workspace, run: of.run },
         address: printable(&values.address),
         sentence,
         note: printable(&note),

@@ -10,7 +10,7 @@ use review::Review;
 use serde::Deserialize;
 use wire::{ExecutedStep, Moment, NextStep, Offer, RunDetails, RunEventAttributes};
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::log::Excerpt;
 use crate::overrides::OverrideForm;
 use crate::plan::{PlanQuery, PlanView};
@@ -55,8 +55,8 @@ struct TimelineEntry {
 #[template(path = "run.html")]
 struct RunPage {
     tasks: Vec<TaskRow>,
-    frame: Layout,
-    place: RunPath,
+    layout: Layout,
+    path: RunPath,
     run: Run,
     spans: Vec<Span>,
     progress: Option<crate::progress::Section>,
@@ -80,25 +80,21 @@ struct RunPage {
 }
 
 pub(crate) async fn show(
-    visitor: CurrentUser,
-    Path(place): Path<RunPath>,
+    user: CurrentUser,
+    Path(path): Path<RunPath>,
     Query(wanted): Query<RunPageQuery>,
 ) -> Result<Html<String>> {
-    let client = &visitor.client;
-    let (run, details) = client.run_view(&place.run).await?;
-    if !run.is_in(&place.organization, &place.workspace) {
-        return Err(Problem::not_found(format!(
-            "The workspace {} has no run {}.",
-            place.workspace, place.run
-        )));
+    let client = &user.client;
+    let (run, details) = client.run_view(&path.run).await?;
+    if !run.is_in(&path.organization, &path.workspace) {
+        return Err(Problem::not_found(format!("The workspace {} has no run {}.", path.workspace, path.run)));
     }
     let planned = client.planned(&run, &wanted.plan.filter()?).await?;
     let is_unreviewable = planned == Planned::Unreviewable;
     let (review, edits) = planned.into_parts();
-    let plan =
-        PlanView::of(edits.unwrap_or_default(), &place.address(), wanted.plan, wanted.changes == "all");
+    let plan = PlanView::of(edits.unwrap_or_default(), &path.address(), wanted.plan, wanted.changes == "all");
     let wanted_log = wanted.log.as_deref().or(is_unreviewable.then_some(Stage::Plan.as_str()));
-    let (tabs, log) = log(&visitor, &run, wanted_log).await?;
+    let (tabs, log) = log(&user, &run, wanted_log).await?;
     let steps = match &log {
         Some((stage, _)) => client.execution(&run.id, *stage).await?,
         None => Vec::new(),
@@ -108,14 +104,14 @@ pub(crate) async fn show(
     let (advisories, failed_policies) =
         failed_policies.into_iter().partition(|policy| policy.class == "waits");
     let has_confirmed =
-        details.approvals.as_ref().is_some_and(|approvals| approvals.confirmed_by.contains(&visitor.name));
+        details.approvals.as_ref().is_some_and(|approvals| approvals.confirmed_by.contains(&user.name));
     let is_automatic = run.created_by.as_deref() == Some(lifecycle::access::DAEMON);
     let page_of = RunPage {
         tasks: details.task_results.iter().map(run_checks::task).collect(),
         // The next step names the freeze that concerns this run.
-        frame: Layout { freezes: Vec::new(), ..Layout::new(&visitor, &place.organization, "workspaces") },
+        layout: Layout { freezes: Vec::new(), ..Layout::new(&user, &path.organization, "workspaces") },
         spans: spans(&run, Timestamp::now()),
-        progress: crate::progress::section(client, &run, &place).await,
+        progress: crate::progress::section(client, &run, &path).await,
         decision: AvailableActions::of(&run, review.as_ref(), has_confirmed, Timestamp::now()),
         overrides: OverrideForm::of(&details.overrides),
         moments: moments(&details.timeline, is_automatic.then_some(&details.origin.cause)),
@@ -123,7 +119,7 @@ pub(crate) async fn show(
         advisories,
         failed_policies,
         passed_policies,
-        place,
+        path,
         run,
         details,
         review,
@@ -137,13 +133,13 @@ pub(crate) async fn show(
 }
 
 /// Redirects from `/app/ORGANIZATION/WORKSPACE/runs/RUN`, the URL that Terraform prints.
-pub(crate) async fn redirect_cli_url(Path(place): Path<RunPath>) -> Redirect {
-    Redirect::permanent(&place.address())
+pub(crate) async fn redirect_cli_url(Path(path): Path<RunPath>) -> Redirect {
+    Redirect::permanent(&path.address())
 }
 
 /// Returns the log tabs, and the log tail of the `wanted` stage, by default the latest.
 async fn log(
-    visitor: &CurrentUser,
+    user: &CurrentUser,
     run: &Run,
     wanted: Option<&str>,
 ) -> Result<(Vec<LogTab>, Option<(Stage, Excerpt)>), ClientError> {
@@ -155,7 +151,7 @@ async fn log(
     let chosen = begun.iter().find(|stage| wanted == Some(stage.as_str())).or(last);
     let Some(stage) = chosen.copied() else { return Ok((Vec::new(), None)) };
     let tabs = begun.into_iter().map(|one| LogTab { stage: one, is_shown: one == stage }).collect();
-    let part = Excerpt::read(&visitor.client, &run.id, stage, LogPosition::Last(LOG_TAIL_BYTES)).await?;
+    let part = Excerpt::read(&user.client, &run.id, stage, LogPosition::Last(LOG_TAIL_BYTES)).await?;
     Ok((tabs, Some((stage, part))))
 }
 

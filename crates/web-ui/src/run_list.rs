@@ -5,7 +5,7 @@ use axum::extract::{Path, Query};
 use axum::response::{Html, Redirect};
 use client::Run;
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::parts::PageLinks;
 use crate::problem::Result;
 use crate::run_filter::RunQuery;
@@ -17,7 +17,7 @@ const PAGE_SIZE: u32 = 50;
 #[derive(Template)]
 #[template(path = "runs.html")]
 struct RunsPage {
-    frame: Layout,
+    layout: Layout,
     organization: String,
     runs: Vec<Run>,
     pages: PageLinks,
@@ -25,16 +25,16 @@ struct RunsPage {
 }
 
 pub(crate) async fn show(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(organization): Path<String>,
     Query(query): Query<RunQuery>,
 ) -> Result<Html<String>> {
-    let client = visitor.client.in_organization(&organization);
+    let client = user.client.in_organization(&organization);
     let mut found = client.runs(&query.criteria(None), query.page_number(), PAGE_SIZE).await?;
     let pages = PageLinks::of(&found, |page| format!("?{}", query.for_page(page, &query.sort)));
     query.sort(&mut found.items);
     page(&RunsPage {
-        frame: Layout::new(&visitor, &organization, "runs"),
+        layout: Layout::new(&user, &organization, "runs"),
         organization,
         runs: found.items,
         pages,
@@ -44,10 +44,10 @@ pub(crate) async fn show(
 
 /// Redirects to a run whose workspace the link does not name.
 pub(crate) async fn find(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path((organization, run)): Path<(String, String)>,
 ) -> Result<Redirect> {
-    let client = visitor.client.in_organization(&organization);
+    let client = user.client.in_organization(&organization);
     let workspace = client.run(&run).await?.workspace_name.unwrap_or_default();
     // This also validates the organization's name, which goes into a header.
     client.workspace(&workspace).await?;

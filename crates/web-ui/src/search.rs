@@ -6,7 +6,7 @@ use axum::response::Html;
 use serde::Deserialize;
 use wire::SearchResult;
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::problem::Result;
 use crate::session::CurrentUser;
 
@@ -16,7 +16,7 @@ const MAX_MATCHES: usize = 5;
 #[derive(Template)]
 #[template(path = "search.html")]
 struct SearchPage {
-    frame: Layout,
+    layout: Layout,
     q: String,
     result: Option<SearchResult>,
 }
@@ -28,11 +28,11 @@ pub(crate) struct SearchQuery {
 }
 
 pub(crate) async fn show(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(organization): Path<String>,
     Query(SearchQuery { q }): Query<SearchQuery>,
 ) -> Result<Html<String>> {
-    let client = visitor.client.in_organization(&organization);
+    let client = user.client.in_organization(&organization);
     let result = if q.trim().is_empty() { None } else { Some(client.search(&q, MAX_MATCHES).await?) };
-    page(&SearchPage { frame: Layout::new(&visitor, &organization, "search"), q, result })
+    page(&SearchPage { layout: Layout::new(&user, &organization, "search"), q, result })
 }

@@ -126,8 +126,8 @@ pub(crate) struct Next {
     pub(crate) next: String,
 }
 
-pub(crate) async fn sign_out(visitor: CurrentUser) -> Result<Response> {
-    match visitor.client.delete_token(&visitor.session.id).await {
+pub(crate) async fn sign_out(user: CurrentUser) -> Result<Response> {
+    match user.client.delete_token(&user.session.id).await {
         // The token may already be deleted.
         Ok(()) | Err(ClientError::NotFound(_)) => {}
         Err(error) => return Err(error.into()),

@@ -6,7 +6,7 @@ use axum::http::{HeaderMap, header};
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
 use serde::Deserialize;
 
-use crate::frame::page;
+use crate::layout::page;
 use crate::parts::query;
 use crate::problem::{Problem, Result};
 use crate::redirects::safe_redirect;

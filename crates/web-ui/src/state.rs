@@ -10,7 +10,7 @@ use serde::Deserialize;
 use wire::{StateChange, StateComparison};
 
 use crate::fields::Submitted;
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::parts::{PageLinks, query};
 use crate::problem::{Problem, Result, unless_hidden};
 use crate::resource::{ResourceList, ResourceQuery};
@@ -24,7 +24,7 @@ const VERSIONS_PER_PAGE: u32 = 20;
 #[derive(Template)]
 #[template(path = "state.html")]
 struct StatePage {
-    frame: Layout,
+    layout: Layout,
     head: WorkspaceHeader,
     outputs: Vec<Output>,
     versions: Vec<StateHistoryEntry>,
@@ -73,7 +73,7 @@ impl StatePage {
     /// What keeps this user from rolling back, although they have the permission.
     fn obstacle_to_roll_back(&self) -> Option<String> {
         match &self.head.workspace.locked_by {
-            Some(LockedBy::User(name)) if *name == self.frame.user => None,
+            Some(LockedBy::User(name)) if *name == self.layout.user => None,
             Some(LockedBy::User(name) | LockedBy::Run(name)) => Some(format!("{name} holds the workspace")),
             None => None,
         }
@@ -93,12 +93,12 @@ pub(crate) struct VersionsQuery {
 }
 
 pub(crate) async fn show(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
+    user: CurrentUser,
+    Path(path): Path<WorkspacePath>,
     Query(wanted): Query<ResourceQuery>,
     Query(VersionsQuery { versions: number }): Query<VersionsQuery>,
 ) -> Result<Html<String>> {
-    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "state").await?;
+    let (client, layout, head) = WorkspaceHeader::of(&user, &path, "state").await?;
     let mut invalid = None;
     let outputs = unless_invalid(client.current_outputs(&head.workspace.id).await, &mut invalid)?;
     let versions = unless_hidden(
@@ -118,7 +118,7 @@ pub(crate) async fn show(
         resources: addresses.map(|addresses| ResourceList::of(addresses, &wanted)),
         query: wanted,
         version_pages,
-        frame,
+        layout,
         head,
         is_hidden: outputs.is_none() && versions.as_ref().is_none_or(|versions| versions.items.is_empty()),
         outputs: outputs.unwrap_or_default().into_iter().map(Output::from).collect(),
@@ -128,18 +128,18 @@ pub(crate) async fn show(
 
 /// Rolls back to a copy of an earlier state version, while holding the workspace lock.
 pub(crate) async fn roll_back(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
+    user: CurrentUser,
+    Path(path): Path<WorkspacePath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Redirect> {
-    let client = visitor.client.in_organization(&place.organization);
-    let workspace = client.workspace(&place.workspace).await?;
-    let is_held = workspace.locked_by == Some(LockedBy::User(visitor.name.clone()));
+    let client = user.client.in_organization(&path.organization);
+    let workspace = client.workspace(&path.workspace).await?;
+    let is_held = workspace.locked_by == Some(LockedBy::User(user.name.clone()));
     if !is_held {
         client.lock_workspace(&workspace.id, "rolling back the state").await?;
     }
     let work = async {
-        if !submitted.has_shown(&client.workspace(&place.workspace).await?.current_state_id()) {
+        if !submitted.has_shown(&client.workspace(&path.workspace).await?.current_state_id()) {
             return Err(Problem::changed("The state has a newer version"));
         }
         Ok(client.roll_back_state(&workspace.id, &submitted.text("to")).await?)
@@ -149,12 +149,12 @@ pub(crate) async fn roll_back(
         client.unlock_workspace(&workspace.id).await?;
     }
     rolled_back?;
-    Ok(Redirect::to(&format!("{}/state", place.address())))
+    Ok(Redirect::to(&format!("{}/state", path.address())))
 }
 
-pub(crate) async fn download(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Response> {
-    let (client, _, head) = WorkspaceHeader::of(&visitor, &place.workspace, "state").await?;
-    let version = client.find_state_version(&head.workspace.id, &place.id).await?;
+pub(crate) async fn download(user: CurrentUser, Path(path): Path<ItemPath>) -> Result<Response> {
+    let (client, _, head) = WorkspaceHeader::of(&user, &path.workspace, "state").await?;
+    let version = client.find_state_version(&head.workspace.id, &path.id).await?;
     let file = format!("attachment; filename=\"{}-{}.tfstate\"", head.workspace.name, version.serial);
     let headers =
         [(header::CONTENT_TYPE, "application/json".to_owned()), (header::CONTENT_DISPOSITION, file)];
@@ -164,7 +164,7 @@ pub(crate) async fn download(visitor: CurrentUser, Path(place): Path<ItemPath>) 
 #[derive(Template)]
 #[template(path = "state_diff.html")]
 struct DiffPage {
-    frame: Layout,
+    layout: Layout,
     head: WorkspaceHeader,
     from: Option<StateVersion>,
     to: StateVersion,
@@ -182,11 +182,11 @@ pub(crate) struct DiffQuery {
 }
 
 pub(crate) async fn diff(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
+    user: CurrentUser,
+    Path(path): Path<WorkspacePath>,
     Query(query): Query<DiffQuery>,
 ) -> Result<Html<String>> {
-    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "state").await?;
+    let (client, layout, head) = WorkspaceHeader::of(&user, &path, "state").await?;
     let show_unmarked = query.unmarked.as_deref() == Some("show");
     let StateDiff { from, to, comparison } = client
         .state_diff(&head.workspace.id, query.from.as_deref(), query.to.as_deref(), show_unmarked)
@@ -198,5 +198,5 @@ pub(crate) async fn diff(
     };
     let total = changes.len();
     let changes = changes.into_iter().take(MAX_CHANGES).map(with_rows).collect();
-    page(&DiffPage { frame, head, from, to, total, changes, hides_all_values, hides_unmarked_resources })
+    page(&DiffPage { layout, head, from, to, total, changes, hides_all_values, hides_unmarked_resources })
 }

@@ -6,7 +6,7 @@ use axum::response::{Html, Redirect, Response};
 use wire::{NewToken, TokenRevocation, TokenStatus};
 
 use crate::fields::Submitted;
-use crate::frame::{Layout, frame_of, page};
+use crate::layout::{Layout, layout_of, page};
 use crate::outcome::Outcome;
 use crate::problem::Result;
 use crate::redirects::safe_redirect;
@@ -35,27 +35,25 @@ impl TokenTable {
 #[derive(Template)]
 #[template(path = "tokens.html")]
 struct TokensPage {
-    frame: Layout,
+    layout: Layout,
     table: TokenTable,
 }
 
-pub(crate) async fn show(visitor: CurrentUser) -> Result<Html<String>> {
-    let table =
-        TokenTable { tokens: visitor.client.tokens_of_user(&visitor.name).await?, back: PATH.to_owned() };
-    page(&TokensPage { frame: frame_of(&visitor, "tokens"), table })
+pub(crate) async fn show(user: CurrentUser) -> Result<Html<String>> {
+    let table = TokenTable { tokens: user.client.tokens_of_user(&user.name).await?, back: PATH.to_owned() };
+    page(&TokensPage { layout: layout_of(&user, "tokens"), table })
 }
 
-pub(crate) async fn create(visitor: CurrentUser, Form(submitted): Form<Submitted>) -> Result<Response> {
+pub(crate) async fn create(user: CurrentUser, Form(submitted): Form<Submitted>) -> Result<Response> {
     let description = Some(submitted.text("description").trim().to_owned()).filter(|text| !text.is_empty());
     let description = Some(description.unwrap_or_else(|| "created in the web UI".to_owned()));
-    let created =
-        visitor.client.create_token(&visitor.id, NewToken { description, expired_at: None }).await?;
+    let created = user.client.create_token(&user.id, NewToken { description, expired_at: None }).await?;
     Ok(Outcome { secret: created.attributes.token, ..Outcome::default() }.shown_at(PATH))
 }
 
 /// A stolen token takes those with it that were made with it, also since the page was loaded: a thief could make one at any time.
-pub(crate) async fn revoke(visitor: CurrentUser, Form(submitted): Form<Submitted>) -> Result<Redirect> {
+pub(crate) async fn revoke(user: CurrentUser, Form(submitted): Form<Submitted>) -> Result<Redirect> {
     let revocation = TokenRevocation { only: !submitted.is_checked("stolen") };
-    visitor.client.revoke_token(&submitted.text("id"), &revocation).await?;
+    user.client.revoke_token(&submitted.text("id"), &revocation).await?;
     Ok(Redirect::to(safe_redirect(&submitted.text("next"))))
 }

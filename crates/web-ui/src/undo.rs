@@ -6,7 +6,7 @@ use axum::response::{Html, Response};
 use wire::{Undo, UndoStep};
 
 use crate::fields::Submitted;
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::outcome::{Notice, Outcome};
 use crate::problem::{Problem, Result};
 use crate::session::CurrentUser;
@@ -14,7 +14,7 @@ use crate::session::CurrentUser;
 #[derive(Template)]
 #[template(path = "undo.html")]
 struct UndoPage<'a> {
-    frame: Layout,
+    layout: Layout,
     organization: &'a str,
     id: &'a str,
     undo: Undo,
@@ -32,20 +32,20 @@ impl UndoPage<'_> {
 }
 
 pub(crate) async fn preview_undo(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path((organization, id)): Path<(String, String)>,
 ) -> Result<Html<String>> {
-    let undo = visitor.client.in_organization(&organization).preview_undo(&id).await?;
-    let frame = Layout::new(&visitor, &organization, "changes");
-    page(&UndoPage { frame, organization: &organization, id: &id, undo })
+    let undo = user.client.in_organization(&organization).preview_undo(&id).await?;
+    let layout = Layout::new(&user, &organization, "changes");
+    page(&UndoPage { layout, organization: &organization, id: &id, undo })
 }
 
 pub(crate) async fn undo(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path((organization, id)): Path<(String, String)>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let client = visitor.client.in_organization(&organization);
+    let client = user.client.in_organization(&organization);
     if !submitted.has_shown(&client.preview_undo(&id).await?) {
         return Err(Problem::changed("What this undo does has changed"));
     }

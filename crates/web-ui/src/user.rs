@@ -7,7 +7,7 @@ use serde::Deserialize;
 use wire::UserAccess;
 
 use crate::form::require;
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::problem::Result;
 use crate::session::CurrentUser;
 use crate::tokens::TokenTable;
@@ -15,7 +15,7 @@ use crate::tokens::TokenTable;
 #[derive(Template)]
 #[template(path = "user.html")]
 struct UserPage {
-    frame: Layout,
+    layout: Layout,
     organization: String,
     access: UserAccess,
     table: TokenTable,
@@ -26,13 +26,13 @@ pub(crate) fn path(organization: &str, name: &str) -> String {
 }
 
 pub(crate) async fn show(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path((organization, name)): Path<(String, String)>,
 ) -> Result<Html<String>> {
-    require(visitor.is_owner, "manage users; an owner can")?;
-    let access = visitor.client.user_access(&name).await?;
+    require(user.is_owner, "manage users; an owner can")?;
+    let access = user.client.user_access(&name).await?;
     let table = TokenTable { tokens: access.tokens.clone(), back: path(&organization, &name) };
-    page(&UserPage { frame: Layout::new(&visitor, &organization, "people"), organization, access, table })
+    page(&UserPage { layout: Layout::new(&user, &organization, "people"), organization, access, table })
 }
 
 #[derive(Deserialize)]
@@ -43,14 +43,14 @@ pub(crate) enum Decision {
 }
 
 pub(crate) async fn decide(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path((organization, name)): Path<(String, String)>,
     Form(decision): Form<Decision>,
 ) -> Result<Redirect> {
-    require(visitor.is_owner, "manage users; an owner can")?;
+    require(user.is_owner, "manage users; an owner can")?;
     match decision {
-        Decision::Suspend => visitor.client.suspend_user(&name).await?,
-        Decision::Resume => visitor.client.resume_user(&name).await?,
+        Decision::Suspend => user.client.suspend_user(&name).await?,
+        Decision::Resume => user.client.resume_user(&name).await?,
     };
     Ok(Redirect::to(&path(&organization, &name)))
 }

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 
 use wire::{Variable, VariableSet};
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::parts::PageLinks;
 use crate::problem::{Result, unless_hidden};
 use crate::run_filter::RunQuery;
@@ -38,7 +38,7 @@ struct Segment {
 #[derive(Template)]
 #[template(path = "workspace.html")]
 struct WorkspacePage {
-    frame: Layout,
+    layout: Layout,
     head: WorkspaceHeader,
     /// The unfinished runs, in queue order.
     queue: Vec<Run>,
@@ -49,21 +49,21 @@ struct WorkspacePage {
 }
 
 pub(crate) async fn show(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
+    user: CurrentUser,
+    Path(path): Path<WorkspacePath>,
     Query(query): Query<RunQuery>,
 ) -> Result<Html<String>> {
-    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "runs").await?;
+    let (client, layout, head) = WorkspaceHeader::of(&user, &path, "runs").await?;
     let filter = query.criteria(Some(&head.workspace.id));
     let found = client.runs(&filter, query.page_number(), PAGE_SIZE).await?;
     let pages = PageLinks::of(&found, |page| {
-        format!("{}/runs?{}", place.address(), query.for_page(page, &query.sort))
+        format!("{}/runs?{}", path.address(), query.for_page(page, &query.sort))
     });
     let (mut history, mut queue): (Vec<_>, Vec<_>) = found.items.into_iter().partition(Run::is_final);
     queue.reverse();
     let bars = bars(&history, Timestamp::now());
     query.sort(&mut history);
-    page(&WorkspacePage { frame, head, queue, history, bars, pages, query })
+    page(&WorkspacePage { layout, head, queue, history, bars, pages, query })
 }
 
 /// The height of the chart, in pixels.
@@ -108,7 +108,7 @@ fn bars(history: &[Run], now: Timestamp) -> Vec<Bar> {
 #[derive(Template)]
 #[template(path = "variables.html")]
 struct VariablesPage {
-    frame: Layout,
+    layout: Layout,
     head: WorkspaceHeader,
     /// `None` if the user may not read variables.
     variables: Option<Vec<Variable>>,
@@ -118,15 +118,12 @@ struct VariablesPage {
     can_edit: bool,
 }
 
-pub(crate) async fn variables(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
-) -> Result<Html<String>> {
-    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "variables").await?;
+pub(crate) async fn variables(user: CurrentUser, Path(path): Path<WorkspacePath>) -> Result<Html<String>> {
+    let (client, layout, head) = WorkspaceHeader::of(&user, &path, "variables").await?;
     let variables = unless_hidden(client.variables(&head.workspace.id).await)?;
     let sets = unless_hidden(client.variable_sets_of(&head.workspace.id).await)?.unwrap_or_default();
     let effective =
         unless_hidden(client.effective_variables(&head.workspace.id).await)?.unwrap_or_default().variables;
-    let (address, can_edit) = (place.address(), head.workspace.permissions.can_update_variable);
-    page(&VariablesPage { frame, head, variables, sets, effective, address, can_edit })
+    let (address, can_edit) = (path.address(), head.workspace.permissions.can_update_variable);
+    page(&VariablesPage { layout, head, variables, sets, effective, address, can_edit })
 }

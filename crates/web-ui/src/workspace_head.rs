@@ -6,7 +6,7 @@ use serde::Deserialize;
 use wire::{Project, WorkspaceSource};
 
 use crate::form::{defined_in, require};
-use crate::frame::Layout;
+use crate::layout::Layout;
 use crate::problem::Result;
 use crate::session::CurrentUser;
 
@@ -48,14 +48,14 @@ pub(crate) struct WorkspaceHeader {
 
 impl WorkspaceHeader {
     pub(crate) async fn of(
-        visitor: &CurrentUser,
-        place: &WorkspacePath,
+        user: &CurrentUser,
+        path: &WorkspacePath,
         tab: &'static str,
     ) -> Result<(Client, Layout, Self)> {
-        let client = visitor.client.in_organization(&place.organization);
-        let workspace = client.workspace_with_status(&place.workspace).await?;
-        let frame = Layout::new(visitor, &place.organization, "workspaces");
-        Ok((client, frame, Self { address: place.address(), workspace, tab }))
+        let client = user.client.in_organization(&path.organization);
+        let workspace = client.workspace_with_status(&path.workspace).await?;
+        let layout = Layout::new(user, &path.organization, "workspaces");
+        Ok((client, layout, Self { address: path.address(), workspace, tab }))
     }
 
     /// Whether the workspace was removed from the config file.

@@ -8,7 +8,7 @@ use lifecycle::State;
 use wire::Governance;
 
 use crate::fields::Submitted;
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::problem::{Result, unless_hidden};
 use crate::session::CurrentUser;
 use crate::start_form;
@@ -21,7 +21,7 @@ pub(crate) const MAX_OUTPUTS: usize = 10;
 #[derive(Template)]
 #[template(path = "workspace_overview.html")]
 struct OverviewPage {
-    frame: Layout,
+    layout: Layout,
     organization: String,
     head: WorkspaceHeader,
     /// The current run, if it is unfinished or has failed.
@@ -34,8 +34,8 @@ struct OverviewPage {
     governance: Governance,
 }
 
-pub(crate) async fn show(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Html<String>> {
-    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "").await?;
+pub(crate) async fn show(user: CurrentUser, Path(path): Path<WorkspacePath>) -> Result<Html<String>> {
+    let (client, layout, head) = WorkspaceHeader::of(&user, &path, "").await?;
     let id = &head.workspace.id;
     let search = RunSearch { drift_checks: Some(false), ..RunSearch::default() };
     let all = RunFilter { workspace_id: Some(id.clone()), statuses: Vec::new(), search };
@@ -51,8 +51,8 @@ pub(crate) async fn show(visitor: CurrentUser, Path(place): Path<WorkspacePath>)
     let current =
         head.workspace.current_run.as_deref().filter(|run| !run.is_final() || run.is_errored()).cloned();
     page(&OverviewPage {
-        frame,
-        organization: place.organization.clone(),
+        layout,
+        organization: path.organization.clone(),
         head,
         current,
         recent: recent.items,
@@ -89,12 +89,12 @@ impl OverviewPage {
 }
 
 pub(crate) async fn start(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
+    user: CurrentUser,
+    Path(path): Path<WorkspacePath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Redirect> {
-    let client = visitor.client.in_organization(&place.organization);
-    let workspace = client.workspace(&place.workspace).await?;
+    let client = user.client.in_organization(&path.organization);
+    let workspace = client.workspace(&path.workspace).await?;
     let run = client.create_run(&workspace.id, &start_form::run(&submitted)).await?;
-    Ok(Redirect::to(&format!("{}/runs/{}", place.address(), run.id)))
+    Ok(Redirect::to(&format!("{}/runs/{}", path.address(), run.id)))
 }

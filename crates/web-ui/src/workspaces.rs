@@ -8,7 +8,7 @@ use lifecycle::{State, wire as status};
 use serde::Deserialize;
 use wire::{Project, WorkspaceCounts};
 
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::parts::PageLinks;
 use crate::problem::Result;
 use crate::session::CurrentUser;
@@ -95,7 +95,7 @@ struct FilterTab {
 #[derive(Template)]
 #[template(path = "workspaces.html")]
 struct WorkspacesPage {
-    frame: Layout,
+    layout: Layout,
     organization: String,
     choices: Vec<FilterTab>,
     wanted: ListQuery,
@@ -199,11 +199,11 @@ fn choices(organization: &str, wanted: &ListQuery, counts: &WorkspaceCounts) -> 
 }
 
 pub(crate) async fn list(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(organization): Path<String>,
     Query(wanted): Query<ListQuery>,
 ) -> Result<Html<String>> {
-    let client = visitor.client.in_organization(&organization);
+    let client = user.client.in_organization(&organization);
     let group = Group::ALL.into_iter().find(|group| group.name() == wanted.show);
     let text = |text: &str| Some(text.trim().to_owned()).filter(|text| !text.is_empty());
     let filter = WorkspaceFilter {
@@ -224,7 +224,7 @@ pub(crate) async fn list(
     let pages = PageLinks::of(&found, |page| wanted.address(&organization, &wanted.show, page));
     let Page { items: workspaces, .. } = found;
     page(&WorkspacesPage {
-        frame: Layout::new(&visitor, &organization, "workspaces"),
+        layout: Layout::new(&user, &organization, "workspaces"),
         choices: choices(&organization, &wanted, &counts),
         interruptions,
         is_new: counts.total == 0,

@@ -20,7 +20,7 @@ use watcher_rules::Cursor;
 use super::order::{Planned, is_held};
 use crate::Engine;
 use crate::context::Context;
-use crate::readiness::currency::Lookups;
+use crate::readiness::stamp_changes::Lookups;
 
 /// A run to examine.
 #[derive(Clone, Copy)]

@@ -3,11 +3,11 @@
 
 pub(crate) mod caches;
 pub(crate) mod controls;
-pub(crate) mod currency;
 pub(crate) mod examine;
 mod flags;
 mod order;
 mod overrides;
 pub(crate) mod policy_versions;
 mod stamp;
+pub(crate) mod stamp_changes;
 mod stamp_key;

@@ -15,10 +15,10 @@ use crate::{Digest, Error};
 pub struct BlobSink {
     blobs: BlobStore,
     unfinished: TempFile,
-    into: Hashed<Into>,
+    destination: Hashed<Destination>,
 }
 
-enum Into {
+enum Destination {
     Clear(File),
     Sealed(Box<Sealer<File>>),
 }
@@ -30,14 +30,14 @@ impl BlobStore {
         let begin = || {
             let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
             let unfinished = TempFile { path: path.clone() };
-            let into = match self.keys.current() {
-                Some(key) => Into::Sealed(Box::new(Sealer::new(key, file)?)),
-                None => Into::Clear(file),
+            let destination = match self.keys.current() {
+                Some(key) => Destination::Sealed(Box::new(Sealer::new(key, file)?)),
+                None => Destination::Clear(file),
             };
-            Ok((unfinished, into))
+            Ok((unfinished, destination))
         };
-        let (unfinished, into) = begin().map_err(|error| Error::blob(&path, &error))?;
-        Ok(BlobSink { blobs: self.clone(), unfinished, into: Hashed::new(into) })
+        let (unfinished, destination) = begin().map_err(|error| Error::blob(&path, &error))?;
+        Ok(BlobSink { blobs: self.clone(), unfinished, destination: Hashed::new(destination) })
     }
 }
 
@@ -72,18 +72,18 @@ impl BlobSink {
     }
 
     fn end(self) -> Result<(TempFile, File, PutBlob), Error> {
-        let Self { blobs: _, unfinished, into } = self;
-        let (into, sha256, size) = into.into_parts();
-        let finished = match into {
-            Into::Clear(file) => Ok(file),
-            Into::Sealed(sealer) => sealer.finish(),
+        let Self { blobs: _, unfinished, destination } = self;
+        let (destination, sha256, size) = destination.into_parts();
+        let finished = match destination {
+            Destination::Clear(file) => Ok(file),
+            Destination::Sealed(sealer) => sealer.finish(),
         };
         let file = finished.map_err(|error| Error::blob(&unfinished.path, &error))?;
         Ok((unfinished, file, PutBlob { digest: Digest::new(sha256), size }))
     }
 }
 
-impl Write for Into {
+impl Write for Destination {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match self {
             Self::Clear(file) => file.write(bytes),
@@ -101,11 +101,11 @@ impl Write for Into {
 
 impl Write for BlobSink {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.into.write(bytes)
+        self.destination.write(bytes)
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        self.into.flush()
+        self.destination.flush()
     }
 }
 

@@ -57,13 +57,13 @@ fn settings(submitted: &Submitted, current: Option<&Notification>) -> Notificati
 }
 
 async fn form(
-    visitor: &CurrentUser,
-    place: &ItemPath,
+    user: &CurrentUser,
+    path: &ItemPath,
 ) -> Result<(Client, WorkspaceHeader, Option<Notification>, FormPage)> {
-    let (client, frame, head) = WorkspaceHeader::of(visitor, &place.workspace, "settings").await?;
+    let (client, layout, head) = WorkspaceHeader::of(user, &path.workspace, "settings").await?;
     head.require_admin("change this workspace's notifications")?;
     let all = client.notifications(&Scope::Workspace(head.workspace.id.clone())).await?;
-    let found = edited(all, &place.id, |one| &one.id)?;
+    let found = edited(all, &path.id, |one| &one.id)?;
     require_editable("notification", found.as_ref().and_then(|one| one.signalbox.as_ref()))?;
     let deletion = found.as_ref().map(|one| Deletion {
         path: format!("{}/notifications/{}", head.address, one.id),
@@ -71,20 +71,20 @@ async fn form(
         warning: "No more messages are sent to its URL.",
     });
     let title = if found.is_some() { "Edit notification" } else { "New notification" };
-    let form = FormPage::new(frame, title, head.link_to_tab(), fields(found.as_ref())).deletion(deletion);
+    let form = FormPage::new(layout, title, head.link_to_tab(), fields(found.as_ref())).deletion(deletion);
     Ok((client, head, found, form))
 }
 
-pub(super) async fn edit(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Response> {
-    form(&visitor, &place).await?.3.show()
+pub(super) async fn edit(user: CurrentUser, Path(path): Path<ItemPath>) -> Result<Response> {
+    form(&user, &path).await?.3.show()
 }
 
 pub(super) async fn save(
-    visitor: CurrentUser,
-    Path(place): Path<ItemPath>,
+    user: CurrentUser,
+    Path(path): Path<ItemPath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let (client, head, found, form) = form(&visitor, &place).await?;
+    let (client, head, found, form) = form(&user, &path).await?;
     let scope = Scope::Workspace(head.workspace.id.clone());
     let settings = settings(&submitted, found.as_ref());
     let id = found.as_ref().map(|one| one.id.as_str());
@@ -92,8 +92,8 @@ pub(super) async fn save(
     form.finish(&submitted, save).await
 }
 
-pub(super) async fn delete(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Redirect> {
-    let (client, head, ..) = form(&visitor, &place).await?;
-    client.delete_notification(&place.id).await?;
+pub(super) async fn delete(user: CurrentUser, Path(path): Path<ItemPath>) -> Result<Redirect> {
+    let (client, head, ..) = form(&user, &path).await?;
+    client.delete_notification(&path.id).await?;
     Ok(Redirect::to(&head.tab_path()))
 }

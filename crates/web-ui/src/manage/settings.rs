@@ -8,7 +8,7 @@ use wire::Notification;
 
 use crate::fields::Submitted;
 use crate::form::{Field, FormPage, invalid, lines};
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::problem::{Result, unless_hidden};
 use crate::session::CurrentUser;
 use crate::workspace_head::{WorkspaceHeader, WorkspacePath};
@@ -16,7 +16,7 @@ use crate::workspace_head::{WorkspaceHeader, WorkspacePath};
 #[derive(Template)]
 #[template(path = "settings.html")]
 struct SettingsPage {
-    frame: Layout,
+    layout: Layout,
     head: WorkspaceHeader,
     project: String,
     tags: Vec<String>,
@@ -26,38 +26,35 @@ struct SettingsPage {
     of_file: wire::FileSettings,
 }
 
-pub(super) async fn show(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Html<String>> {
-    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "settings").await?;
+pub(super) async fn show(user: CurrentUser, Path(path): Path<WorkspacePath>) -> Result<Html<String>> {
+    let (client, layout, head) = WorkspaceHeader::of(&user, &path, "settings").await?;
     let id = &head.workspace.id;
     let Workspace { project, tags, .. } = client.labeled_workspace(id).await?;
     let notifications = unless_hidden(client.notifications(&Scope::Workspace(id.clone())).await)?;
     let grants = client.grants(id).await?;
     let of_file = client.file_settings(id).await?;
-    page(&SettingsPage { frame, head, project, tags, notifications, grants, of_file })
+    page(&SettingsPage { layout, head, project, tags, notifications, grants, of_file })
 }
 
-async fn tags_form(
-    visitor: &CurrentUser,
-    place: &WorkspacePath,
-) -> Result<(Client, WorkspaceHeader, FormPage)> {
-    let (client, frame, head) = WorkspaceHeader::of(visitor, place, "settings").await?;
+async fn tags_form(user: &CurrentUser, path: &WorkspacePath) -> Result<(Client, WorkspaceHeader, FormPage)> {
+    let (client, layout, head) = WorkspaceHeader::of(user, path, "settings").await?;
     head.require_admin("change this workspace's tags")?;
     let tags = Field::area("tags", "Tags", &client.own_tags(&head.workspace).await?.join("\n"))
         .help("One per line: a name, or key=value. Tags of the project are inherited.");
-    let form = FormPage::new(frame, "Edit tags", head.link_to_tab(), vec![tags]);
+    let form = FormPage::new(layout, "Edit tags", head.link_to_tab(), vec![tags]);
     Ok((client, head, form))
 }
 
-pub(super) async fn edit_tags(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Response> {
-    tags_form(&visitor, &place).await?.2.show()
+pub(super) async fn edit_tags(user: CurrentUser, Path(path): Path<WorkspacePath>) -> Result<Response> {
+    tags_form(&user, &path).await?.2.show()
 }
 
 pub(super) async fn save_tags(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
+    user: CurrentUser,
+    Path(path): Path<WorkspacePath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let (client, head, form) = tags_form(&visitor, &place).await?;
+    let (client, head, form) = tags_form(&user, &path).await?;
     let save = async {
         if let Some(tags) = submitted.changed("tags").apply(None) {
             client.set_tags(&head.workspace, &lines(&tags)).await?;
@@ -68,10 +65,10 @@ pub(super) async fn save_tags(
 }
 
 async fn deletion_form(
-    visitor: &CurrentUser,
-    place: &WorkspacePath,
+    user: &CurrentUser,
+    path: &WorkspacePath,
 ) -> Result<(Client, WorkspaceHeader, FormPage)> {
-    let (client, frame, head) = WorkspaceHeader::of(visitor, place, "settings").await?;
+    let (client, layout, head) = WorkspaceHeader::of(user, path, "settings").await?;
     let may = head.workspace.permissions;
     head.require_api_managed(may.can_destroy, "delete this workspace")?;
     let name = Field::line("confirmation", "Type the workspace's name to confirm", "")
@@ -80,29 +77,26 @@ async fn deletion_form(
     let force = Field::checkbox("force", "Delete it even if it is in use or manages resources", false)
         .help("The resources are not destroyed.");
     let fields = std::iter::once(name).chain(may.can_force_delete.then_some(force)).collect();
-    let form = FormPage::new(frame, format!("Delete {}", head.workspace.name), head.link_to_tab(), fields);
+    let form = FormPage::new(layout, format!("Delete {}", head.workspace.name), head.link_to_tab(), fields);
     Ok((client, head, form.button("Delete workspace").dangerous()))
 }
 
-pub(super) async fn confirm_deletion(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
-) -> Result<Response> {
-    deletion_form(&visitor, &place).await?.2.show()
+pub(super) async fn confirm_deletion(user: CurrentUser, Path(path): Path<WorkspacePath>) -> Result<Response> {
+    deletion_form(&user, &path).await?.2.show()
 }
 
 pub(super) async fn delete(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
+    user: CurrentUser,
+    Path(path): Path<WorkspacePath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let (client, head, form) = deletion_form(&visitor, &place).await?;
+    let (client, head, form) = deletion_form(&user, &path).await?;
     if submitted.text("confirmation").trim() != head.workspace.name {
         return Err(invalid(format!("The name does not match. Type {}.", head.workspace.name)));
     }
     let delete = async {
         client.delete_workspace(&head.workspace.id, submitted.is_checked("force")).await?;
-        Ok(format!("/app/{}/workspaces", place.organization))
+        Ok(format!("/app/{}/workspaces", path.organization))
     };
     form.finish(&submitted, delete).await
 }

@@ -15,10 +15,10 @@ fn level(current: &str) -> Field {
         .help("plan can start runs, write can also confirm them and change variables, and admin can also change settings.")
 }
 
-async fn form(visitor: &CurrentUser, place: &ItemPath) -> Result<(Client, WorkspaceHeader, FormPage)> {
-    let (client, frame, head) = WorkspaceHeader::of(visitor, &place.workspace, "settings").await?;
+async fn form(user: &CurrentUser, path: &ItemPath) -> Result<(Client, WorkspaceHeader, FormPage)> {
+    let (client, layout, head) = WorkspaceHeader::of(user, &path.workspace, "settings").await?;
     head.require_api_managed(head.is_admin(), "change this workspace's team access")?;
-    let form = match edited(client.grants(&head.workspace.id).await?, &place.id, |grant| &grant.access.id)? {
+    let form = match edited(client.grants(&head.workspace.id).await?, &path.id, |grant| &grant.access.id)? {
         Some(grant) => {
             let deletion = Deletion {
                 path: format!("{}/access/{}", head.address, grant.access.id),
@@ -26,7 +26,7 @@ async fn form(visitor: &CurrentUser, place: &ItemPath) -> Result<(Client, Worksp
                 warning: "The team's members keep any access that they have through the project or other teams.",
             };
             let title = format!("Access of {}", grant.team);
-            FormPage::new(frame, title, head.link_to_tab(), vec![level(&grant.access.access)])
+            FormPage::new(layout, title, head.link_to_tab(), vec![level(&grant.access.access)])
                 .deletion(Some(deletion))
         }
         None => {
@@ -34,37 +34,37 @@ async fn form(visitor: &CurrentUser, place: &ItemPath) -> Result<(Client, Worksp
             let teams = teams.iter().map(|team| (team.id.as_str(), team.name.as_str()));
             let team = Field::select("team", "Team", "", [("", "Choose a team")].into_iter().chain(teams))
                 .required(true);
-            FormPage::new(frame, "Add team", head.link_to_tab(), vec![team, level("")])
+            FormPage::new(layout, "Add team", head.link_to_tab(), vec![team, level("")])
         }
     };
     Ok((client, head, form))
 }
 
-pub(super) async fn edit(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Response> {
-    form(&visitor, &place).await?.2.show()
+pub(super) async fn edit(user: CurrentUser, Path(path): Path<ItemPath>) -> Result<Response> {
+    form(&user, &path).await?.2.show()
 }
 
 pub(super) async fn save(
-    visitor: CurrentUser,
-    Path(place): Path<ItemPath>,
+    user: CurrentUser,
+    Path(path): Path<ItemPath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let (client, head, form) = form(&visitor, &place).await?;
+    let (client, head, form) = form(&user, &path).await?;
     let save = async {
-        if place.id == NEW {
+        if path.id == NEW {
             client
                 .grant_access(&head.workspace.id, &submitted.text("team"), &submitted.text("access"))
                 .await?;
         } else if let Some(level) = submitted.changed("access").apply(None) {
-            client.update_access(&place.id, &level).await?;
+            client.update_access(&path.id, &level).await?;
         }
         Ok(head.tab_path())
     };
     form.finish(&submitted, save).await
 }
 
-pub(super) async fn revoke(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Redirect> {
-    let (client, head, _) = form(&visitor, &place).await?;
-    client.revoke_access(&place.id).await?;
+pub(super) async fn revoke(user: CurrentUser, Path(path): Path<ItemPath>) -> Result<Redirect> {
+    let (client, head, _) = form(&user, &path).await?;
+    client.revoke_access(&path.id).await?;
     Ok(Redirect::to(&head.tab_path()))
 }

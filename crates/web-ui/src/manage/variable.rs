@@ -9,7 +9,7 @@ use wire::{Variable, VariableSettings};
 use super::variable_set::{self, SetPath};
 use crate::fields::Submitted;
 use crate::form::{Deletion, Field, FormPage, edited, invalid};
-use crate::frame::Layout;
+use crate::layout::Layout;
 use crate::problem::Result;
 use crate::session::CurrentUser;
 use crate::workspace_head::{WorkspaceHeader, WorkspacePath};
@@ -35,37 +35,43 @@ struct Target {
 }
 
 impl Target {
-    async fn of(visitor: &CurrentUser, place: VariablePath) -> Result<(Layout, Self)> {
-        let VariablePath { organization, workspace, set, id } = place;
-        let (client, frame, owner, parent, base) = if let Some(workspace) = workspace {
-            let (client, frame, head) =
-                WorkspaceHeader::of(visitor, &WorkspacePath { organization, workspace }, "variables").await?;
+    async fn of(user: &CurrentUser, path: VariablePath) -> Result<(Layout, Self)> {
+        let VariablePath { organization, workspace, set, id } = path;
+        let (client, layout, owner, parent, base) = if let Some(workspace) = workspace {
+            let (client, layout, head) =
+                WorkspaceHeader::of(user, &WorkspacePath { organization, workspace }, "variables").await?;
             head.require_api_managed(
                 head.workspace.permissions.can_update_variable,
                 "change this workspace's variables",
             )?;
             (
                 client,
-                frame,
+                layout,
                 VariableOwner::Workspace(head.workspace.id.clone()),
                 head.link_to_tab(),
                 head.address,
             )
         } else {
-            let place = SetPath { organization, set: set.unwrap_or_default() };
-            let (client, frame) = variable_set::as_manager(visitor, &place).await?;
-            let set = client.variable_set(&place.set).await?.set;
-            (client, frame, VariableOwner::Set(set.id), (set.attributes.name, place.path()), place.path())
+            let path = SetPath { organization, set: set.unwrap_or_default() };
+            let (client, layout) = variable_set::as_manager(user, &path).await?;
+            let set = client.variable_set(&path.set).await?.set;
+            (
+                client,
+                layout,
+                VariableOwner::Set(set.id),
+                (set.attributes.name, path.address()),
+                path.address(),
+            )
         };
         let variable = edited(client.variables_in(&owner).await?, &id, |one| &one.id)?;
-        Ok((frame, Self { client, owner, variable, parent, path: format!("{base}/variables/{id}") }))
+        Ok((layout, Self { client, owner, variable, parent, path: format!("{base}/variables/{id}") }))
     }
 
     fn was_sensitive(&self) -> bool {
         self.variable.as_ref().is_some_and(|variable| variable.sensitive)
     }
 
-    fn form(&self, frame: Layout, is_sensitive: bool) -> FormPage {
+    fn form(&self, layout: Layout, is_sensitive: bool) -> FormPage {
         let variable = self.variable.as_ref();
         let text = |of: fn(&Variable) -> &str| variable.map_or("", of);
         let categories = [("terraform", "Terraform variable"), ("env", "Environment variable")];
@@ -95,25 +101,25 @@ impl Target {
             warning: "Runs that are already queued still use it.",
         });
         let title = if variable.is_some() { "Edit variable" } else { "New variable" };
-        FormPage::new(frame, title, self.parent.clone(), fields).deletion(deletion)
+        FormPage::new(layout, title, self.parent.clone(), fields).deletion(deletion)
     }
 }
 
-pub(super) async fn edit(visitor: CurrentUser, Path(place): Path<VariablePath>) -> Result<Response> {
-    let (frame, target) = Target::of(&visitor, place).await?;
+pub(super) async fn edit(user: CurrentUser, Path(path): Path<VariablePath>) -> Result<Response> {
+    let (layout, target) = Target::of(&user, path).await?;
     let becomes_sensitive =
-        visitor.outcome.refused.as_ref().is_some_and(|(_, fields)| fields.is_checked("sensitive"));
-    target.form(frame, target.was_sensitive() || becomes_sensitive).show()
+        user.outcome.refused.as_ref().is_some_and(|(_, fields)| fields.is_checked("sensitive"));
+    target.form(layout, target.was_sensitive() || becomes_sensitive).show()
 }
 
 pub(super) async fn save(
-    visitor: CurrentUser,
-    Path(place): Path<VariablePath>,
+    user: CurrentUser,
+    Path(path): Path<VariablePath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let (frame, target) = Target::of(&visitor, place).await?;
+    let (layout, target) = Target::of(&user, path).await?;
     let is_sensitive = target.was_sensitive() || submitted.is_checked("sensitive");
-    let form = target.form(frame, is_sensitive);
+    let form = target.form(layout, is_sensitive);
     let id = target.variable.as_ref().map(|variable| variable.id.as_str());
     // After an error the secret field is empty, and saving again must not store that.
     if is_sensitive && id.is_none() && submitted.text("value").is_empty() {
@@ -133,9 +139,9 @@ pub(super) async fn save(
     form.finish(&submitted, save).await
 }
 
-pub(super) async fn delete(visitor: CurrentUser, Path(place): Path<VariablePath>) -> Result<Redirect> {
-    let id = place.id.clone();
-    let (_, target) = Target::of(&visitor, place).await?;
+pub(super) async fn delete(user: CurrentUser, Path(path): Path<VariablePath>) -> Result<Redirect> {
+    let id = path.id.clone();
+    let (_, target) = Target::of(&user, path).await?;
     target.client.delete_variable(&target.owner, &id).await?;
     Ok(Redirect::to(&target.parent.1))
 }

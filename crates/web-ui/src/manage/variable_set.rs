@@ -9,7 +9,7 @@ use wire::{Variable, VariableSet, VariableSetSettings};
 
 use crate::fields::Submitted;
 use crate::form::{Deletion, Field, FormPage, NEW, invalid, require, require_editable};
-use crate::frame::{Layout, page};
+use crate::layout::{Layout, page};
 use crate::problem::{Result, unless_hidden};
 use crate::session::CurrentUser;
 
@@ -26,37 +26,37 @@ fn list_path(organization: &str) -> String {
 }
 
 impl SetPath {
-    pub(super) fn path(&self) -> String {
+    pub(super) fn address(&self) -> String {
         format!("{}/{}", list_path(&self.organization), self.set)
     }
 }
 
 /// Fails if the user may not manage variable sets, or the set is defined in the config file.
-pub(super) async fn as_manager(visitor: &CurrentUser, place: &SetPath) -> Result<(Client, Layout)> {
-    let client = visitor.client.in_organization(&place.organization);
+pub(super) async fn as_manager(user: &CurrentUser, path: &SetPath) -> Result<(Client, Layout)> {
+    let client = user.client.in_organization(&path.organization);
     require(client.can_manage_variable_sets().await?, "change variable sets")?;
-    if place.set != NEW {
-        require_editable("variable set", client.variable_set(&place.set).await?.set.signalbox.as_ref())?;
+    if path.set != NEW {
+        require_editable("variable set", client.variable_set(&path.set).await?.set.signalbox.as_ref())?;
     }
-    Ok((client, Layout::new(visitor, &place.organization, SECTION)))
+    Ok((client, Layout::new(user, &path.organization, SECTION)))
 }
 
 #[derive(Template)]
 #[template(path = "variable_sets.html")]
 struct ListPage {
-    frame: Layout,
+    layout: Layout,
     list_path: String,
     /// `None` if the user may not read variable sets.
     sets: Option<Vec<VariableSet>>,
     can_edit: bool,
 }
 
-pub(super) async fn list(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
-    let client = visitor.client.in_organization(&organization);
+pub(super) async fn list(user: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
+    let client = user.client.in_organization(&organization);
     page(&ListPage {
         can_edit: client.can_manage_variable_sets().await?,
         sets: unless_hidden(client.variable_sets().await)?,
-        frame: Layout::new(&visitor, &organization, SECTION),
+        layout: Layout::new(&user, &organization, SECTION),
         list_path: list_path(&organization),
     })
 }
@@ -64,7 +64,7 @@ pub(super) async fn list(visitor: CurrentUser, Path(organization): Path<String>)
 #[derive(Template)]
 #[template(path = "variable_set.html")]
 struct SetPage {
-    frame: Layout,
+    layout: Layout,
     list_path: String,
     address: String,
     set: VariableSet,
@@ -73,23 +73,23 @@ struct SetPage {
     can_edit: bool,
 }
 
-pub(super) async fn show(visitor: CurrentUser, Path(place): Path<SetPath>) -> Result<Html<String>> {
-    let client = visitor.client.in_organization(&place.organization);
-    let AttachedSet { set, scopes, .. } = client.variable_set(&place.set).await?;
+pub(super) async fn show(user: CurrentUser, Path(path): Path<SetPath>) -> Result<Html<String>> {
+    let client = user.client.in_organization(&path.organization);
+    let AttachedSet { set, scopes, .. } = client.variable_set(&path.set).await?;
     page(&SetPage {
         variables: client.variables_in(&VariableOwner::Set(set.id.clone())).await?,
         can_edit: set.signalbox.is_none() && client.can_manage_variable_sets().await?,
-        frame: Layout::new(&visitor, &place.organization, SECTION),
-        list_path: list_path(&place.organization),
-        address: place.path(),
+        layout: Layout::new(&user, &path.organization, SECTION),
+        list_path: list_path(&path.organization),
+        address: path.address(),
         set,
         scopes,
     })
 }
 
-async fn form(visitor: &CurrentUser, place: &SetPath) -> Result<(Client, FormPage)> {
-    let (client, frame) = as_manager(visitor, place).await?;
-    let set = if place.set == NEW { None } else { Some(client.variable_set(&place.set).await?.set) };
+async fn form(user: &CurrentUser, path: &SetPath) -> Result<(Client, FormPage)> {
+    let (client, layout) = as_manager(user, path).await?;
+    let set = if path.set == NEW { None } else { Some(client.variable_set(&path.set).await?.set) };
     let set = set.as_ref();
     let fields = vec![
         Field::line("name", "Name", set.map_or("", |set| &set.name)).required(true),
@@ -99,28 +99,28 @@ async fn form(visitor: &CurrentUser, place: &SetPath) -> Result<(Client, FormPag
             .help("Its values override those of runs and API-managed workspaces."),
     ];
     let Some(set) = set else {
-        let parent = ("Variable sets".to_owned(), list_path(&place.organization));
-        return Ok((client, FormPage::new(frame, "New variable set", parent, fields)));
+        let parent = ("Variable sets".to_owned(), list_path(&path.organization));
+        return Ok((client, FormPage::new(layout, "New variable set", parent, fields)));
     };
     let deletion = Deletion {
-        path: place.path(),
+        path: path.address(),
         label: "Delete variable set",
         warning: "Its variables are deleted, and later runs do not get them. This cannot be undone.",
     };
-    let form = FormPage::new(frame, "Edit variable set", (set.name.clone(), place.path()), fields);
+    let form = FormPage::new(layout, "Edit variable set", (set.name.clone(), path.address()), fields);
     Ok((client, form.deletion(Some(deletion))))
 }
 
-pub(super) async fn edit(visitor: CurrentUser, Path(place): Path<SetPath>) -> Result<Response> {
-    form(&visitor, &place).await?.1.show()
+pub(super) async fn edit(user: CurrentUser, Path(path): Path<SetPath>) -> Result<Response> {
+    form(&user, &path).await?.1.show()
 }
 
 pub(super) async fn save(
-    visitor: CurrentUser,
-    Path(place): Path<SetPath>,
+    user: CurrentUser,
+    Path(path): Path<SetPath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let (client, form) = form(&visitor, &place).await?;
+    let (client, form) = form(&user, &path).await?;
     let settings = VariableSetSettings {
         name: submitted.changed("name"),
         description: submitted.changed("description"),
@@ -129,21 +129,21 @@ pub(super) async fn save(
     };
     let save = async {
         let saved =
-            client.save_variable_set(Some(place.set.as_str()).filter(|id| *id != NEW), &settings).await?;
-        Ok(format!("{}/{}", list_path(&place.organization), saved.id))
+            client.save_variable_set(Some(path.set.as_str()).filter(|id| *id != NEW), &settings).await?;
+        Ok(format!("{}/{}", list_path(&path.organization), saved.id))
     };
     form.finish(&submitted, save).await
 }
 
-pub(super) async fn delete(visitor: CurrentUser, Path(place): Path<SetPath>) -> Result<Redirect> {
-    as_manager(&visitor, &place).await?.0.delete_variable_set(&place.set).await?;
-    Ok(Redirect::to(&list_path(&place.organization)))
+pub(super) async fn delete(user: CurrentUser, Path(path): Path<SetPath>) -> Result<Redirect> {
+    as_manager(&user, &path).await?.0.delete_variable_set(&path.set).await?;
+    Ok(Redirect::to(&list_path(&path.organization)))
 }
 
 /// Builds the attach form. The name is a text field, because a list of thousands of workspaces would be unusable.
-async fn attach_form(visitor: &CurrentUser, place: &SetPath) -> Result<(Client, FormPage)> {
-    let (client, frame) = as_manager(visitor, place).await?;
-    let parent = (client.variable_set(&place.set).await?.set.attributes.name, place.path());
+async fn attach_form(user: &CurrentUser, path: &SetPath) -> Result<(Client, FormPage)> {
+    let (client, layout) = as_manager(user, path).await?;
+    let parent = (client.variable_set(&path.set).await?.set.attributes.name, path.address());
     let fields = vec![
         Field::select(
             "type",
@@ -153,19 +153,19 @@ async fn attach_form(visitor: &CurrentUser, place: &SetPath) -> Result<(Client, 
         ),
         Field::line("name", "Name of the workspace or project", "").required(true),
     ];
-    Ok((client, FormPage::new(frame, "Attach variable set", parent, fields).button("Attach")))
+    Ok((client, FormPage::new(layout, "Attach variable set", parent, fields).button("Attach")))
 }
 
-pub(super) async fn choose_scope(visitor: CurrentUser, Path(place): Path<SetPath>) -> Result<Response> {
-    attach_form(&visitor, &place).await?.1.show()
+pub(super) async fn choose_scope(user: CurrentUser, Path(path): Path<SetPath>) -> Result<Response> {
+    attach_form(&user, &path).await?.1.show()
 }
 
 pub(super) async fn attach(
-    visitor: CurrentUser,
-    Path(place): Path<SetPath>,
+    user: CurrentUser,
+    Path(path): Path<SetPath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let (client, form) = attach_form(&visitor, &place).await?;
+    let (client, form) = attach_form(&user, &path).await?;
     let name = submitted.text("name").trim().to_owned();
     let (noun, scope) = if submitted.text("type") == "projects" {
         let project = client.projects().await?.into_iter().find(|project| project.name == name);
@@ -183,18 +183,18 @@ pub(super) async fn attach(
         return Err(invalid(format!("There is no {noun} named {name}.")));
     };
     form.finish(&submitted, async {
-        client.attach_variable_set(&place.set, &scope).await.map(|()| place.path())
+        client.attach_variable_set(&path.set, &scope).await.map(|()| path.address())
     })
     .await
 }
 
 pub(super) async fn detach(
-    visitor: CurrentUser,
-    Path(place): Path<SetPath>,
+    user: CurrentUser,
+    Path(path): Path<SetPath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Redirect> {
     let id = submitted.text("id");
     let scope = if submitted.text("type") == "projects" { Scope::Project(id) } else { Scope::Workspace(id) };
-    as_manager(&visitor, &place).await?.0.detach_variable_set(&place.set, &scope).await?;
-    Ok(Redirect::to(&place.path()))
+    as_manager(&user, &path).await?.0.detach_variable_set(&path.set, &scope).await?;
+    Ok(Redirect::to(&path.address()))
 }

@@ -7,7 +7,7 @@ use wire::{Patch, Project, RepositoryChoices, VcsRepoSettings, WorkspaceSettings
 
 use crate::fields::Submitted;
 use crate::form::{Field, FormPage, lines, require};
-use crate::frame::Layout;
+use crate::layout::Layout;
 use crate::problem::Result;
 use crate::session::CurrentUser;
 use crate::workspace_head::{WorkspaceHeader, WorkspacePath, can_create_in};
@@ -129,27 +129,27 @@ fn settings(submitted: &Submitted) -> WorkspaceSettings {
     }
 }
 
-async fn creation_form(visitor: &CurrentUser, organization: &str) -> Result<(Client, FormPage)> {
-    let client = visitor.client.in_organization(organization);
+async fn creation_form(user: &CurrentUser, organization: &str) -> Result<(Client, FormPage)> {
+    let client = user.client.in_organization(organization);
     let mut projects = client.projects().await?;
     projects.retain(can_create_in);
     require(!projects.is_empty(), "create workspaces")?;
-    let frame = Layout::new(visitor, organization, "workspaces");
+    let layout = Layout::new(user, organization, "workspaces");
     let parent = ("Workspaces".to_owned(), format!("/app/{organization}/workspaces"));
     let fields = fields(None, &projects, &client.repository_choices().await?);
-    Ok((client, FormPage::new(frame, "New workspace", parent, fields).button("Create workspace")))
+    Ok((client, FormPage::new(layout, "New workspace", parent, fields).button("Create workspace")))
 }
 
-pub(super) async fn new(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Response> {
-    creation_form(&visitor, &organization).await?.1.show()
+pub(super) async fn new(user: CurrentUser, Path(organization): Path<String>) -> Result<Response> {
+    creation_form(&user, &organization).await?.1.show()
 }
 
 pub(super) async fn create(
-    visitor: CurrentUser,
+    user: CurrentUser,
     Path(organization): Path<String>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let (client, form) = creation_form(&visitor, &organization).await?;
+    let (client, form) = creation_form(&user, &organization).await?;
     let project = Some(submitted.text("project")).filter(|id| !id.is_empty());
     let create = async {
         let created = client.create_workspace(&settings(&submitted), project.as_deref(), &[]).await?;
@@ -158,35 +158,32 @@ pub(super) async fn create(
     form.finish(&submitted, create).await
 }
 
-async fn edit_form(
-    visitor: &CurrentUser,
-    place: &WorkspacePath,
-) -> Result<(Client, WorkspaceHeader, FormPage)> {
-    let (client, frame, head) = WorkspaceHeader::of(visitor, place, "settings").await?;
+async fn edit_form(user: &CurrentUser, path: &WorkspacePath) -> Result<(Client, WorkspaceHeader, FormPage)> {
+    let (client, layout, head) = WorkspaceHeader::of(user, path, "settings").await?;
     head.require_api_managed(head.workspace.permissions.can_update, "change this workspace")?;
     let own = head.workspace.relationships.project.to_one().map(|project| &project.id);
     let mut projects = client.projects().await?;
     projects.retain(|project| can_create_in(project) || Some(&project.id) == own);
     let fields = fields(Some(&head.workspace), &projects, &client.repository_choices().await?);
-    let form = FormPage::new(frame, "Edit settings", head.link_to_tab(), fields);
+    let form = FormPage::new(layout, "Edit settings", head.link_to_tab(), fields);
     Ok((client, head, form))
 }
 
-pub(super) async fn edit(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Response> {
-    edit_form(&visitor, &place).await?.2.show()
+pub(super) async fn edit(user: CurrentUser, Path(path): Path<WorkspacePath>) -> Result<Response> {
+    edit_form(&user, &path).await?.2.show()
 }
 
 pub(super) async fn update(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
+    user: CurrentUser,
+    Path(path): Path<WorkspacePath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let (client, head, form) = edit_form(&visitor, &place).await?;
+    let (client, head, form) = edit_form(&user, &path).await?;
     let project = submitted.changed("project").apply(None);
     let update = async {
         let now =
             client.update_workspace(&head.workspace.id, &settings(&submitted), project.as_deref()).await?;
-        Ok(format!("/app/{}/workspaces/{}/settings", place.organization, now.name))
+        Ok(format!("/app/{}/workspaces/{}/settings", path.organization, now.name))
     };
     form.finish(&submitted, update).await
 }

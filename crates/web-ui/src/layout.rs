@@ -28,8 +28,8 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
-    pub(crate) fn new(visitor: &CurrentUser, organization: &str, part: &'static str) -> Self {
-        Self { organization: Some(organization.to_owned()), ..frame_of(visitor, part) }
+    pub(crate) fn new(user: &CurrentUser, organization: &str, part: &'static str) -> Self {
+        Self { organization: Some(organization.to_owned()), ..layout_of(user, part) }
     }
 
     /// The groups of the navigation. Each has a heading, and the path and the label of its sections.
@@ -54,7 +54,7 @@ impl Layout {
     }
 
     /// Returns the URL path of a static asset.
-    #[expect(clippy::unused_self, reason = "templates reach it through the frame")]
+    #[expect(clippy::unused_self, reason = "templates reach it through the layout")]
     pub(crate) fn asset(&self, name: &str) -> String {
         assets::address(name)
     }
@@ -66,16 +66,16 @@ pub(crate) fn page(template: &impl Template) -> Result<Html<String>> {
 }
 
 /// Builds the layout of a page outside any organization.
-pub(crate) fn frame_of(visitor: &CurrentUser, part: &'static str) -> Layout {
+pub(crate) fn layout_of(user: &CurrentUser, part: &'static str) -> Layout {
     Layout {
-        user: visitor.name.clone(),
-        is_owner: visitor.is_owner,
+        user: user.name.clone(),
+        is_owner: user.is_owner,
         organization: None,
         part,
-        rejected_reload: visitor.rejected_reload.clone(),
-        discovery: visitor.discovery.clone(),
-        freezes: visitor.freezes.clone(),
-        outcome: visitor.outcome.clone(),
+        rejected_reload: user.rejected_reload.clone(),
+        discovery: user.discovery.clone(),
+        freezes: user.freezes.clone(),
+        outcome: user.outcome.clone(),
     }
 }
 
