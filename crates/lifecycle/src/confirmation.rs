@@ -249,9 +249,7 @@ impl fmt::Display for Reason {
             Self::UpstreamFlag(workspace, flag) => return f.write_str(&flag.warning_downstream_of(workspace)),
             Self::Hazard(hazard, changes) if changes.is_empty() => return hazard.fmt(f),
             Self::Hazard(hazard, changes) => return write!(f, "{hazard} ({})", changes.join("; ")),
-            Self::FirstPlan => {
-                "no plan of this workspace has been empty or confirmed yet"
-            }
+            Self::FirstPlan => "this is the workspace's first plan",
             Self::NewExternalState => {
                 "the workspace's first plan found an empty state, as a wrong state key would"
             }

@@ -64,7 +64,8 @@ impl Context {
         });
         let id = run.id.to_string();
         let remedy = reasons.first().map(|reason| reason.kind().description().remedy(&id, &workspace.name));
-        let reasons: Vec<_> = reasons.iter().map(ToString::to_string).collect();
+        let mut reasons: Vec<_> = reasons.iter().map(ToString::to_string).collect();
+        reasons.dedup();
         Ok(remedy.map(|remedy| {
             format!("Warning: this plan needs confirmation, because {}. {remedy}", reasons.join(", and "))
         }))

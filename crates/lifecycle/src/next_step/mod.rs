@@ -102,5 +102,8 @@ fn warnings(readiness: &Readiness) -> Vec<String> {
         }
         other => Some(text::sentence(&other.to_string())),
     });
-    outdated.chain(others).collect()
+    let mut all = Vec::from_iter(outdated.chain(others));
+    // Two stops of runs with the same title read alike.
+    all.dedup();
+    all
 }

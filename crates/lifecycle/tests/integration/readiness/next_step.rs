@@ -9,7 +9,7 @@ use lifecycle::readiness::{self, RunSnapshot, WorkspaceSnapshot};
 use lifecycle::slots::SlotUsage;
 use lifecycle::{Consent, RunCause, State, Work, WorkspacePermissionSet as Access, rollout};
 
-use super::{FULL, id, lock, unblocked};
+use super::{FULL, flag, id, lock, unblocked};
 
 type Snapshots = (WorkspaceSnapshot, RunSnapshot);
 
@@ -182,6 +182,16 @@ fn warning_is_said_once_and_without_the_name_of_its_setting() {
 
     assert_eq!(step.warnings, ["This is the workspace's first plan. Check it against what already exists."]);
     assert!(step.notes.is_empty());
+}
+
+#[test]
+fn stops_that_read_alike_give_one_warning() {
+    let mut plan = waiting_plan();
+    let stop = |run| lifecycle::flag::Flag { run: Some(id(run)), ..flag(lifecycle::flag::Kind::Stopped) };
+    plan.0.flags = vec![stop(7), stop(8)];
+
+    assert_eq!(readiness::of(&plan.0, &plan.1).warnings().count(), 2);
+    assert_eq!(step(&plan, "ada", Access::WRITE).warnings.len(), 1);
 }
 
 #[test]
