@@ -49,7 +49,6 @@ mod operation;
 mod plan_diffs;
 mod range;
 mod rates;
-mod read_cache;
 mod reader;
 mod redact;
 mod repositories;

@@ -56,10 +56,12 @@ impl Reader {
     async fn cached_run(&self, id: RunId) -> Result<(Run, Workspace), Refusal> {
         /// Runs whose serialized options exceed this size are not cached.
         const MAX_CACHED_OPTIONS_BYTES: usize = 8 * 1024;
-        let from = |(run, _): &(Run, Workspace)| {
+        let from = |(run, workspace): &(Run, Workspace)| {
             let is_small =
                 || serde_json::to_writer(&mut [0; MAX_CACHED_OPTIONS_BYTES][..], &run.options).is_ok();
-            (!run.state.is_final() && is_small()).then_some(Extent::Workspace(run.workspace))
+            // A team's access to a removed workspace ends with time, and without a write.
+            (!run.state.is_final() && workspace.removed_at.is_none() && is_small())
+                .then_some(Extent::Workspace(run.workspace))
         };
         let (engine, user) = (self.api.engine(), self.user.principal());
         let found =

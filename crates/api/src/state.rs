@@ -6,9 +6,9 @@ use admin::Admin;
 use engine::Engine;
 use jiff::Timestamp;
 use lifecycle::Stage;
-use lifecycle::id::{ConfigurationVersionId, PolicySetVersionId, RunId, StateVersionId};
+use lifecycle::id::{ConfigurationVersionId, PolicySetVersionId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::org_queue::OrgQueue;
-use store::{Records, Run, Workspace};
+use store::{ReadCache, Records, Run, Workspace};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use wire::RejectedReload;
@@ -19,7 +19,6 @@ use crate::diff_cache::DiffCache;
 use crate::document::run_event::History;
 use crate::followers::Followers;
 use crate::jsonapi::{Subject, UrlSigningKey, UrlSigningKeyError};
-use crate::read_cache::ReadCache;
 use crate::resource_counts::ResourceCounts;
 use crate::reviews::Reviews;
 use crate::trackers::Trackers;
@@ -43,6 +42,7 @@ struct Inner {
     queue: ReadCache<(), OrgQueue>,
     runs: ReadCache<RunId, (Run, Workspace)>,
     histories: ReadCache<RunId, History>,
+    unfinished: ReadCache<WorkspaceId, (Workspace, Vec<Run>)>,
     resource_counts: ResourceCounts,
     rejected_reload: watch::Sender<Option<RejectedReload>>,
 }
@@ -72,6 +72,7 @@ impl ApiState {
             queue: ReadCache::default(),
             runs: ReadCache::default(),
             histories: ReadCache::default(),
+            unfinished: ReadCache::default(),
             resource_counts: ResourceCounts::default(),
             rejected_reload: watch::Sender::default(),
         })))
@@ -133,6 +134,11 @@ impl ApiState {
 
     pub(crate) fn runs(&self) -> &ReadCache<RunId, (Run, Workspace)> {
         &self.0.runs
+    }
+
+    /// Workspaces with their unfinished runs.
+    pub(crate) fn unfinished(&self) -> &ReadCache<WorkspaceId, (Workspace, Vec<Run>)> {
+        &self.0.unfinished
     }
 
     pub(crate) fn histories(&self) -> &ReadCache<RunId, History> {

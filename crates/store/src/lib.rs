@@ -49,6 +49,7 @@ mod error;
 mod examine;
 mod flagging;
 mod outage;
+mod read_cache;
 mod record;
 mod restore;
 mod revision;
@@ -81,6 +82,7 @@ pub use error::{
 };
 pub use examine::{IntegrityReport, Problem, examine, held_or_orphaned, stalled_runs};
 pub use outage::Outage;
+pub use read_cache::ReadCache;
 pub use record::{
     ACCOUNTS, AccessChange, CreatedUser, Credential, Distrust, HeldConfiguredToken, HeldToken, Person,
     PersonStatus, PinnedAccount, Revoked, TokenSelection, TokenUse, Withdrawal,

@@ -63,8 +63,8 @@ impl Tx {
         self.extent = Some(Extent::All);
     }
 
-    /// Declares that the write changes only records outside every [`Extent`], such as deliveries, progress records or
-    /// the audit log.
+    /// Declares that the write changes only records outside every [`Extent`], such as deliveries, progress records,
+    /// tokens or the audit log.
     pub(crate) fn invalidate_nothing(&mut self) {
         self.extent = None;
     }

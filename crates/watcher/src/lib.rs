@@ -75,7 +75,7 @@ pub struct Watcher {
     engine: Engine,
     context: WatcherPort,
     /// Shared by its clones.
-    current_runs: std::sync::Arc<status::CurrentRuns>,
+    current_runs: std::sync::Arc<store::ReadCache<lifecycle::id::WorkspaceId, status::CurrentRun>>,
 }
 
 impl Watcher {

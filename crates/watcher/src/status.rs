@@ -1,7 +1,6 @@
 //! Loads the facts for [`lifecycle::status`], with a number of queries that grows by batches of workspaces.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use engine::repositories::Flow;
 use lifecycle::State;
@@ -9,8 +8,8 @@ use lifecycle::id::WorkspaceId;
 use lifecycle::revision::Provenance;
 use lifecycle::status::{self, Facts, Finding, Status};
 use store::{
-    ExecutionMode, Extent, Operation, PageRequest, Revision, Run, RunFilter, Visibility, Workspace,
-    WorkspaceFilter, WorkspaceOrder,
+    ExecutionMode, Operation, PageRequest, Run, RunFilter, Visibility, Workspace, WorkspaceFilter,
+    WorkspaceOrder,
 };
 use watcher_rules::Cursor;
 
@@ -22,28 +21,11 @@ const MAX_SEARCHED: u32 = 50;
 
 type AllFacts = HashMap<WorkspaceId, Facts>;
 
-/// What each workspace's current run adds to its status, because reading all those runs is most of the cost of a list.
+/// What a workspace's current run adds to its status. It is cached, because reading those runs is most of the cost of a list.
 #[derive(Default)]
-pub(crate) struct CurrentRuns(Mutex<HashMap<WorkspaceId, CurrentRun>>);
-
-struct CurrentRun {
-    /// It holds until the workspace is written after this.
-    read_at: Revision,
+pub(crate) struct CurrentRun {
     is_busy: bool,
     condition: Option<Finding>,
-}
-
-impl CurrentRuns {
-    fn lock(&self) -> MutexGuard<'_, HashMap<WorkspaceId, CurrentRun>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl CurrentRun {
-    fn add_to(&self, all: &mut AllFacts, workspace: WorkspaceId) {
-        all.entry(workspace).or_default().is_busy = self.is_busy;
-        add(all, workspace, self.condition.clone());
-    }
 }
 
 fn add(all: &mut AllFacts, workspace: WorkspaceId, condition: Option<Finding>) {
@@ -143,26 +125,30 @@ impl Watcher {
         {
             add(all, run.workspace, Some(Finding::PartlyApplied(run.id)));
         }
-        let read_at = store.revision();
-        let mut unknown = Vec::new();
-        for id in ids {
-            match self.current_runs.lock().get(id) {
-                Some(known) if store.is_unchanged(Extent::Workspace(*id), known.read_at) => {
-                    known.add_to(all, *id)
-                }
-                _ => unknown.push(*id),
-            }
-        }
-        for batch in unknown.chunks(500) {
-            for (id, run) in store.current_runs(batch).await? {
-                let is_busy = !run.state.is_final();
-                let current =
-                    CurrentRun { read_at, is_busy, condition: condition_of(&self.last_of_whole(run).await?) };
-                current.add_to(all, id);
-                self.current_runs.lock().insert(id, current);
-            }
+        for (id, current) in self.current_runs.of_workspaces(store, ids, |ids| self.read_current(ids)).await?
+        {
+            let facts = all.entry(id).or_default();
+            facts.is_busy = current.is_busy;
+            facts.conditions.extend(current.condition.clone());
         }
         Ok(())
+    }
+
+    async fn read_current(
+        &self,
+        ids: Vec<WorkspaceId>,
+    ) -> Result<Vec<(WorkspaceId, CurrentRun)>, store::Error> {
+        let mut runs = self.context.store().current_runs(&ids).await?;
+        let mut found = Vec::new();
+        for id in ids {
+            let mut current = CurrentRun::default();
+            if let Some(run) = runs.remove(&id) {
+                current.is_busy = !run.state.is_final();
+                current.condition = condition_of(&self.last_of_whole(run).await?);
+            }
+            found.push((id, current));
+        }
+        Ok(found)
     }
 
     /// A partial run, or a destroy that was not applied, says nothing about the rest, so an earlier run speaks for it.

@@ -23,7 +23,7 @@ impl Store {
         &self,
         new: NewConfigurationVersion,
     ) -> Result<ConfigurationVersion, Error> {
-        self.write(Lapses::Nowhere, move |tx| Box::pin(create(tx, new))).await
+        self.write_in(new.workspace, move |tx| Box::pin(create(tx, new))).await
     }
 
     /// Records the result of an upload or fetch. Idempotent.
@@ -72,9 +72,7 @@ impl Store {
                     Err(Error::NotFound(_)) => drop(create(tx, new).await?),
                     Err(error) => return Err(error),
                 }
-                let version = finish(tx, id, result, now).await?;
-                tx.invalidate_only(version.workspace);
-                Ok(version)
+                finish(tx, id, result, now).await
             })
         })
         .await
@@ -166,6 +164,7 @@ async fn finish(
         ConfigurationResult::Errored { message } => (ConfigurationStatus::Errored { message }, None),
     };
     let before = sql::configurations::by_id(tx.sql(), id).await?;
+    tx.invalidate_only(before.workspace);
     if before.status == status && before.commit == commit {
         return Ok(before);
     }

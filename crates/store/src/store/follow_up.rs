@@ -45,6 +45,7 @@ impl Store {
     /// Records the result of an attempt, for all the deliveries that it served.
     pub async fn record_deliveries(&self, tried: Vec<Delivery>) -> Result<(), Error> {
         self.write(Lapses::Nowhere, move |tx| {
+            tx.invalidate_nothing();
             Box::pin(async move { sql::follow_up::update(tx.sql(), &tried).await })
         })
         .await

@@ -65,8 +65,7 @@ impl Store {
     /// # Errors
     /// [`Error::NotFound`] if the workspace does not exist.
     pub async fn initialize_baseline(&self, workspace: WorkspaceId, basis: Basis) -> Result<(), Error> {
-        self.write(Lapses::Nowhere, move |tx| {
-            tx.invalidate_only(workspace);
+        self.write_in(workspace, move |tx| {
             Box::pin(async move {
                 let mut baseline = sql::baselines::of(tx.sql(), workspace).await?;
                 baseline.initialize(&basis);

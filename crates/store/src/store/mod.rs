@@ -223,6 +223,19 @@ impl Store {
         Box::pin(self.write_audited(lapses, Box::new(work)))
     }
 
+    /// Like [`Self::write`], for a write that changes only this workspace, and makes no consent lapse.
+    fn write_in<T, E, F>(&self, workspace: lifecycle::id::WorkspaceId, work: F) -> Job<'_, Result<T, E>>
+    where
+        T: Send + 'static,
+        E: From<Error> + Send + 'static,
+        F: for<'t> FnOnce(&'t mut Tx) -> Job<'t, Result<T, E>> + Send + 'static,
+    {
+        self.write(Lapses::Nowhere, move |tx| {
+            tx.invalidate_only(workspace);
+            work(tx)
+        })
+    }
+
     /// Like [`Self::write`], for a write that prepares a change or belongs to none, and so must not take its audit event.
     fn write_unaudited<T, E, F>(&self, lapses: Lapses, work: F) -> Job<'_, Result<T, E>>
     where

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use jiff::Timestamp;
 use lifecycle::id::{
-    Id, OrganizationId, PolicyId, PolicySetId, PolicySetVersionId, ProjectId, SshKeyId, VariableId,
-    VariableSetId, WorkspaceId,
+    Id, OrganizationId, PolicyId, PolicySetId, PolicySetVersionId, ProjectId, SignInId, SshKeyId, TokenId,
+    VariableId, VariableSetId, WorkspaceId,
 };
 
 use super::{Records, Store};
@@ -14,6 +14,7 @@ use crate::record::{
     Link, Links, Membership, Object, ObjectData, ObjectFilter, Organization, Page, PageRequest, Project,
     Relink, TagKind, Team,
 };
+use crate::writer::Tx;
 use crate::{Error, sql};
 
 /// A change of what plans are given makes consent lapse. The authorizer's cache reports changes of permissions.
@@ -25,6 +26,13 @@ fn lapses_with(id: &str) -> Lapses {
         || id.parse::<PolicySetId>().is_ok()
         || id.parse::<PolicySetVersionId>().is_ok();
     if is_given_to_plans { Lapses::Anywhere } else { Lapses::Nowhere }
+}
+
+/// Users sign in and out all day, and no cached read depends on that.
+fn limit_extent(tx: &mut Tx, id: &str) {
+    if id.parse::<TokenId>().is_ok() || id.parse::<SignInId>().is_ok() {
+        tx.invalidate_nothing();
+    }
 }
 
 impl Store {
@@ -43,6 +51,7 @@ impl Store {
         links: Links,
     ) -> Result<Object<D>, Error> {
         self.write(lapses_with(&new.id.to_string()), move |tx| {
+            limit_extent(tx, &new.id.to_string());
             Box::pin(async move {
                 sql::objects::insert(tx.sql(), &new).await?;
                 sql::objects::replace_links(tx.sql(), &new.id.to_string(), &links).await?;
@@ -81,6 +90,7 @@ impl Store {
         F: FnOnce(&mut Object<D>) -> Result<(), E> + Send + 'static,
     {
         self.write(lapses_with(&id.to_string()), move |tx| {
+            limit_extent(tx, &id.to_string());
             Box::pin(async move {
                 let mut object: Object<D> = sql::objects::by_id(tx.sql(), id).await?;
                 change(&mut object)?;
@@ -97,6 +107,7 @@ impl Store {
     pub async fn remove(&self, id: impl ToString) -> Result<(), Error> {
         let id = id.to_string();
         self.write(lapses_with(&id), move |tx| {
+            limit_extent(tx, &id);
             Box::pin(async move { sql::objects::remove(tx.sql(), &id).await })
         })
         .await

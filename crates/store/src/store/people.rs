@@ -93,6 +93,7 @@ impl Store {
     /// [`Error::Refused`] if its creator has lost access since the request began. The token would have escaped that.
     pub async fn create_token(&self, new: Object<Token>) -> Result<Object<Token>, Error> {
         self.write(Lapses::Nowhere, move |tx| {
+            tx.invalidate_nothing();
             Box::pin(async move {
                 if !is_creator_valid(tx.sql(), &new.data).await? {
                     return Err(Error::Refused("the token of this request has just been revoked".to_owned()));

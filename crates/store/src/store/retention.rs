@@ -46,7 +46,7 @@ impl Store {
         if !self.has_expired(workspace, retention, &in_use, now).await? {
             return Ok(Expired::default());
         }
-        self.write(Lapses::Nowhere, move |tx| {
+        self.write_in(workspace, move |tx| {
             Box::pin(async move {
                 // Query again in the transaction, because a new run may need one of these records.
                 let mut runs =

@@ -342,6 +342,11 @@ impl Records {
         sql::runs::non_final(&mut self.reader().await?).await
     }
 
+    /// Like [`Self::non_final_runs`], in these workspaces.
+    pub async fn non_final_runs_in(&self, workspaces: &[WorkspaceId]) -> Result<Vec<Run>, Error> {
+        sql::runs::unfinished_in(&mut self.reader().await?, workspaces).await
+    }
+
     /// Returns the workspaces with unfinished runs, each with a value that changes whenever those runs do. Decodes no run, so
     /// damaged runs count too.
     pub async fn queue_stamps(&self) -> Result<HashMap<WorkspaceId, [i64; 3]>, Error> {

@@ -4,7 +4,6 @@ use lifecycle::id::WorkspaceId;
 
 use super::{Records, Store};
 use crate::Error;
-use crate::consent_inputs::Lapses;
 use crate::record::{BackendLocation, RecordedOutputs, StateBinding};
 use crate::sql::state_bindings as sql;
 
@@ -34,7 +33,7 @@ impl Store {
         id: WorkspaceId,
         location: BackendLocation,
     ) -> Result<Option<WorkspaceId>, Error> {
-        self.write(Lapses::Nowhere, move |tx| {
+        self.write_in(id, move |tx| {
             Box::pin(async move {
                 let owner = sql::set_backend(tx.sql(), id, &location).await?;
                 if owner.is_none() {
@@ -52,15 +51,13 @@ impl Store {
         id: WorkspaceId,
         location: BackendLocation,
     ) -> Result<Option<WorkspaceId>, Error> {
-        self.write(Lapses::Nowhere, move |tx| {
-            Box::pin(async move { sql::set_backend(tx.sql(), id, &location).await })
-        })
-        .await
+        self.write_in(id, move |tx| Box::pin(async move { sql::set_backend(tx.sql(), id, &location).await }))
+            .await
     }
 
     /// Records `terraform.workspace` for a state that the daemon stores, and releases any backend location.
     pub async fn set_terraform_workspace(&self, id: WorkspaceId, name: String) -> Result<(), Error> {
-        self.write(Lapses::Nowhere, move |tx| {
+        self.write_in(id, move |tx| {
             Box::pin(async move { sql::set_terraform_workspace(tx.sql(), id, &name).await })
         })
         .await
@@ -68,17 +65,12 @@ impl Store {
 
     /// Sets [`StateBinding::secrets`].
     pub async fn set_state_secrets(&self, id: WorkspaceId, blob: Option<crate::Digest>) -> Result<(), Error> {
-        self.write(Lapses::Nowhere, move |tx| {
-            Box::pin(async move { sql::set_secrets(tx.sql(), id, blob).await })
-        })
-        .await
+        self.write_in(id, move |tx| Box::pin(async move { sql::set_secrets(tx.sql(), id, blob).await })).await
     }
 
     /// Records the outputs of a state that the daemon cannot read.
     pub async fn set_outputs(&self, id: WorkspaceId, outputs: RecordedOutputs) -> Result<(), Error> {
-        self.write(Lapses::Nowhere, move |tx| {
-            Box::pin(async move { sql::set_outputs(tx.sql(), id, outputs).await })
-        })
-        .await
+        self.write_in(id, move |tx| Box::pin(async move { sql::set_outputs(tx.sql(), id, outputs).await }))
+            .await
     }
 }

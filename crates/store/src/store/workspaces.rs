@@ -155,7 +155,7 @@ impl Store {
     /// [`LockError::Locked`] or [`LockError::HeldByRun`] if a user or run holds it; [`Error::NotFound`] if it does not
     /// exist.
     pub async fn lock_workspace(&self, id: WorkspaceId, lock: Lock) -> Result<Workspace, LockError> {
-        self.write(Lapses::Nowhere, move |tx| {
+        self.write_in(id, move |tx| {
             Box::pin(async move {
                 if let Some(held) = sql::workspaces::by_id(tx.sql(), id).await?.lock {
                     return Err(LockError::Locked(held));
@@ -176,7 +176,7 @@ impl Store {
     /// # Errors
     /// [`Error::NotFound`] if the workspace does not exist.
     pub async fn lock_out(&self, id: WorkspaceId, lock: Lock) -> Result<(), Error> {
-        self.write(Lapses::Nowhere, move |tx| {
+        self.write_in(id, move |tx| {
             Box::pin(async move {
                 if sql::workspaces::by_id(tx.sql(), id).await?.lock.is_none() {
                     sql::workspaces::set_lock(tx.sql(), id, Some(&lock), lock.at).await?;
@@ -190,7 +190,7 @@ impl Store {
 
     /// Records where the workspace's state is stored.
     pub async fn set_state_storage(&self, id: WorkspaceId, storage: StateStorage) -> Result<(), Error> {
-        self.write(Lapses::Nowhere, move |tx| {
+        self.write_in(id, move |tx| {
             Box::pin(async move {
                 sql::workspaces::set_state_storage(tx.sql(), id, &storage).await?;
                 tx.changed(Change::Workspace { id });
@@ -231,7 +231,7 @@ impl Store {
         by: Option<String>,
         now: Timestamp,
     ) -> Result<Workspace, LockError> {
-        self.write(Lapses::Nowhere, move |tx| {
+        self.write_in(id, move |tx| {
             Box::pin(async move {
                 match (sql::workspaces::by_id(tx.sql(), id).await?.lock, by) {
                     (Some(held), Some(by)) if held.by != by => return Err(LockError::LockedByAnother(held)),

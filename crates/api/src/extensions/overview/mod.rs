@@ -5,12 +5,14 @@ mod items;
 mod problems;
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use lifecycle::State;
+use lifecycle::access::Action;
 use lifecycle::id::{OrganizationId, WorkspaceId};
 use lifecycle::next_step::Turn;
 use lifecycle::status::{Finding, Status};
-use store::{PageRequest, Run, RunFilter, Workspace};
+use store::{PageRequest, Records, Run, RunFilter, Workspace};
 use wire::{Overview, OverviewList};
 
 use self::groups::{Member, Parts};
@@ -35,14 +37,15 @@ pub(super) async fn show(
     let limit = request.query.number("limit")?.unwrap_or(DEFAULT_LIMIT).min(MAX_LIMIT);
     let store = reader.api.store();
     let visible = reader.user.visible(id);
-    // With many waiting plans, finding the statuses takes about half as long as examining the runs, so it gets another core.
+    // With many waiting plans, finding the statuses takes about as long as examining the runs, so it gets another core.
     let statuses = async_util::spawn({
         let reader = reader.clone();
         async move { reader.statuses(id).await }
     });
-    let open = store.non_final_runs().await?;
-    let of_open = workspaces_of(&reader, id, &open).await?;
-    let mut members = Box::pin(examine(&reader, &open, &of_open)).await?;
+    let unfinished = unfinished(&reader, id).await?;
+    let mut open = Vec::from_iter(unfinished.iter().flat_map(|one| one.1.iter().map(|run| (run, &one.0))));
+    open.sort_by_key(|(run, _)| run.seq);
+    let mut members = Box::pin(examine(&reader, open)).await?;
     let statuses = statuses.await.map_err(|_| ApiError::internal())??;
     let is_failure = |finding: &&Finding| {
         matches!(finding, Finding::PlanFailed(_) | Finding::PartlyApplied(_) | Finding::HookFailed(_))
@@ -53,8 +56,10 @@ pub(super) async fn show(
     ended.extend(
         recent_applies(&reader, RunFilter { visible: visible.clone(), ..RunFilter::default() }).await?,
     );
-    let of_ended = workspaces_of(&reader, id, &ended).await?;
-    members.extend(Box::pin(examine(&reader, &ended, &of_ended)).await?);
+    let of_ended = reader.visible_of(ended.iter().map(|run| run.workspace)).await?;
+    let ended = ended.iter().filter_map(|run| Some((run, of_ended.get(&run.workspace)?)));
+    members
+        .extend(Box::pin(examine(&reader, ended.filter(|(_, one)| one.organization == id).collect())).await?);
 
     let (slots_held, slots) = reader.api.engine().execution_slots();
     let Parts { for_you, in_progress, needs_attention, for_others, mut applied } = groups::of(&members);
@@ -74,15 +79,35 @@ pub(super) async fn show(
     Ok(Plain(overview))
 }
 
-/// The readable workspaces of these runs in one organization.
-async fn workspaces_of(
+/// The organization's readable workspaces that have unfinished runs, with those.
+async fn unfinished(
     reader: &Reader,
     organization: OrganizationId,
-    runs: &[Run],
-) -> Result<HashMap<WorkspaceId, Workspace>> {
-    let mut workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
-    workspaces.retain(|_, workspace| workspace.organization == organization);
-    Ok(workspaces)
+) -> Result<Vec<Arc<(Workspace, Vec<Run>)>>> {
+    let store = reader.api.store();
+    let busy = Vec::from_iter(store.queue_stamps().await?.into_keys());
+    let all = reader.api.unfinished().of_workspaces(store, &busy, |ids| read_unfinished(store, ids)).await?;
+    // A team's access to a removed workspace ends with time, and without a write.
+    let removed = all.iter().filter(|(_, one)| one.0.removed_at.is_some()).map(|(id, _)| *id);
+    let removed = reader.visible_of(Vec::from_iter(removed)).await?;
+    let is_shown = |workspace: &Workspace| {
+        workspace.organization == organization
+            && reader.user.access(workspace).allows(Action::Read)
+            && (workspace.removed_at.is_none() || removed.contains_key(&workspace.id))
+    };
+    Ok(all.into_iter().map(|(_, one)| one).filter(|one| is_shown(&one.0)).collect())
+}
+
+async fn read_unfinished(
+    store: &Records,
+    ids: Vec<WorkspaceId>,
+) -> Result<Vec<(WorkspaceId, (Workspace, Vec<Run>))>> {
+    let mut runs = HashMap::<_, Vec<_>>::new();
+    for run in store.non_final_runs_in(&ids).await? {
+        runs.entry(run.workspace).or_insert_with(|| Vec::with_capacity(1)).push(run);
+    }
+    let workspaces = store.workspaces_with(&ids).await?.into_iter();
+    Ok(workspaces.map(|(id, workspace)| (id, (workspace, runs.remove(&id).unwrap_or_default()))).collect())
 }
 
 /// Describes the first `limit` groups, and counts them all.
@@ -104,13 +129,8 @@ async fn recent_applies(reader: &Reader, within: RunFilter) -> Result<Vec<Run>> 
     Ok(runs)
 }
 
-/// Finds the caller's next step for each run in one of the workspaces.
-async fn examine<'r>(
-    reader: &Reader,
-    runs: &'r [Run],
-    workspaces: &'r HashMap<WorkspaceId, Workspace>,
-) -> Result<Vec<Member<'r>>> {
-    let pairs = Vec::from_iter(runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))));
+/// Finds the caller's next step for each run.
+async fn examine<'r>(reader: &Reader, pairs: Vec<(&'r Run, &'r Workspace)>) -> Result<Vec<Member<'r>>> {
     let examined = reader.examine(&pairs, Detail::Brief).await?;
     let member = |((run, workspace), examined): ((&'r Run, &'r Workspace), Examined)| Member {
         run,
