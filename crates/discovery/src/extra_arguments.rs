@@ -4,17 +4,10 @@ use std::collections::BTreeSet;
 
 use hcl_eval::ANY;
 use lifecycle::cli_args;
+use lifecycle::extra_arguments::{self, Argument};
 use terragrunt::ExtraArguments;
 
 use crate::notes::{Remark, remark};
-
-/// The options that runs pass on or ignore, besides those that any workspace may set.
-const ACCEPTED: [&str; 7] = ["auto-approve", "detailed-exitcode", "input", "lock", "out", "var", "var-file"];
-/// The allowed options whose value may be the next argument.
-const WITH_VALUE: [&str; 3] = ["lock-timeout", "lockfile", "parallelism"];
-/// The options that only restate a default.
-const DEFAULTS: [(&str, &str); 4] =
-    [("upgrade", "false"), ("refresh", "true"), ("get", "true"), ("backend", "true")];
 
 /// Describes each refusal. What depends on an unknown value is assumed to pass.
 pub(crate) fn refusals(blocks: &[ExtraArguments]) -> Vec<Remark> {
@@ -62,31 +55,14 @@ fn refused_variable(name: &str) -> Option<&'static str> {
 
 /// The name of each refused option, with the fix.
 fn refused_options<'a>(command: &str, arguments: &'a [String]) -> Vec<(&'a str, &'static str)> {
-    let refused = arguments.iter().enumerate().filter_map(|(index, argument)| {
-        let option = argument.strip_prefix("--").or_else(|| argument.strip_prefix('-'))?;
-        let (name, value) = match option.split_once('=') {
-            Some(pair) => pair,
-            None if WITH_VALUE.contains(&option) => (option, arguments.get(index + 1)?.as_str()),
-            None => (option, "true"),
-        };
-        let is_accepted = ACCEPTED.contains(&name)
-            || DEFAULTS.contains(&(name, value))
-            || (name, command) == ("backend-config", "init");
-        if is_accepted || name.contains(ANY) {
-            return None;
-        }
-        let parse =
-            |value: &str| cli_args::parse(&format!("TF_CLI_ARGS_{command}"), &format!("-{name}={value}"));
-        let refusal = if value.contains(ANY) {
-            // Any allowed option takes one of these.
-            let examples = ["1", "1s", "true", "false", "readonly"];
-            let may_pass = DEFAULTS.iter().any(|(known, _)| *known == name)
-                || examples.iter().any(|one| parse(one).is_ok());
-            parse("true").err().filter(|_| !may_pass)
-        } else {
-            parse(value).err()
-        };
-        Some((name, refusal?.fix))
+    let refused = extra_arguments::split(arguments).filter_map(|argument| {
+        let Argument::Option(name, value) = argument else { return None };
+        let refusal = |value: &str| extra_arguments::effect(command, name, value).err();
+        // Any allowed option takes one of these.
+        let examples = ["1", "1s", "true", "false", "readonly"];
+        let may_pass =
+            name.contains(ANY) || value.contains(ANY) && examples.iter().any(|one| refusal(one).is_none());
+        Some((name, refusal(value).filter(|_| !may_pass)?))
     });
     refused.collect()
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use lifecycle::cli_args;
+use lifecycle::extra_arguments::{self, Argument, Effect};
 use serde::{Deserialize, Serialize};
 
 use super::error::{Error, read, unsupported};
@@ -16,11 +17,6 @@ const FILE: &str = ".terraform/signalbox-unit.json";
 /// These files exist next to it if the steps for hooks or a role are not needed.
 pub(crate) const NO_HOOKS: &str = ".terraform/signalbox-no-hooks";
 pub(crate) const NO_ROLE: &str = ".terraform/signalbox-no-role";
-/// Options whose effect Signalbox decides itself.
-const IGNORED: [&str; 5] = ["auto-approve", "detailed-exitcode", "input", "lock", "out"];
-/// Options whose value may be the next argument.
-const WITH_VALUE: [&str; 7] =
-    ["backend-config", "lock-timeout", "lockfile", "out", "parallelism", "var", "var-file"];
 
 pub(super) type Environment = BTreeMap<String, String>;
 
@@ -127,7 +123,6 @@ impl Additions {
         work: &Path,
     ) -> Result<Self, Error> {
         let mut additions = Self::default();
-        let own_options = format!("TF_CLI_ARGS_{command}");
         for (name, value) in
             call.environment.iter().filter(|(name, value)| inherited.get(*name) != Some(value))
         {
@@ -149,9 +144,8 @@ impl Additions {
                 },
             }
         }
-        let mut arguments = call.arguments.iter().map(String::as_str);
-        while let Some(argument) = arguments.next() {
-            let Some(option) = argument.strip_prefix("--").or_else(|| argument.strip_prefix('-')) else {
+        for argument in extra_arguments::split(&call.arguments) {
+            let Argument::Option(name, value) = argument else {
                 // A plan file for the apply, which Signalbox replaces with the approved one.
                 if command == "apply" {
                     additions.ignored.insert("the plan file".to_owned());
@@ -162,30 +156,14 @@ impl Additions {
                     "remove it from `extra_arguments`",
                 ));
             };
-            let (name, value) = match option.split_once('=') {
-                Some(pair) => pair,
-                None if WITH_VALUE.contains(&option) => (option, arguments.next().unwrap_or_default()),
-                None => (option, "true"),
-            };
             let file = || portable(value, &call.directory, work);
-            match name {
-                "var" => additions.variables.push(format!("-var={value}")),
-                "var-file" => additions.variables.push(format!("-var-file={}", file())),
-                "backend-config" if command == "init" => {
-                    additions.options.push(format!("-backend-config={}", file()))
-                }
-                _ if matches!(
-                    (name, value),
-                    ("input" | "upgrade", "false") | ("lock" | "refresh" | "get" | "backend", "true")
-                ) => {}
-                _ if IGNORED.contains(&name) => additions.ignored.extend([format!("-{name}")]),
-                _ => {
-                    let refused =
-                        |fix| unsupported(format!("-{name:.40} for `{command}` in `extra_arguments`"), fix);
-                    let parsed = cli_args::parse(&own_options, &format!("-{name}={value}"))
-                        .map_err(|why| refused(why.fix))?;
-                    additions.options.extend(parsed.into_iter().map(|(_, option)| option));
-                }
+            let refused = |fix| unsupported(format!("-{name:.40} for `{command}` in `extra_arguments`"), fix);
+            match extra_arguments::effect(command, name, value).map_err(refused)? {
+                Effect::Variable => additions.variables.push(format!("-var={value}")),
+                Effect::VariableFile => additions.variables.push(format!("-var-file={}", file())),
+                Effect::BackendConfig => additions.options.push(format!("-backend-config={}", file())),
+                Effect::Ignored => additions.ignored.extend([format!("-{name}")]),
+                Effect::Passed(options) => additions.options.extend(options),
             }
         }
         Ok(additions)
