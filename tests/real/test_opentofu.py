@@ -84,6 +84,8 @@ def test_each_table_of_the_pg_backend_is_a_state(daemon, tmp_path):
         files = {"main.tf": 'terraform {\nbackend "pg" {}\n}\noutput "name" { value = "db" }\n' + TWO}
         daemon.workspace("usual", files, engine="tofu", environment=environment)
         daemon.workspace("copy", files, engine="tofu", environment=environment | {"PG_TABLE_NAME": "own"})
+        url = f"postgresql://localhost:{postgres.port}/postgres"
+        daemon.workspace("url", files, environment=environment, backend_config={"conn_str": url})
         for name in ("own", "other"):
             table = {"table_name": name, "index_name": f"{name}_by_name"}
             daemon.workspace(name, files, engine="tofu", environment=environment, backend_config=table)
@@ -98,6 +100,7 @@ def test_each_table_of_the_pg_backend_is_a_state(daemon, tmp_path):
         assert "belongs to another workspace (own)" in error("copy")
         for name in ("usual", "other"):
             assert daemon.apply(name).show()["error"] is None
+        assert "belongs to another workspace (usual)" in error("url")
 
 
 def test_encrypted_state(daemon, tofu):

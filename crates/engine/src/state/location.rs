@@ -9,6 +9,8 @@ use serde_json::Value;
 use store::{BackendLocation, Digest};
 use url::Url;
 
+use super::pg_database;
+
 /// In a description, this and the name precede the namespaces.
 const WORKSPACE: &str = "Terraform workspace";
 
@@ -17,7 +19,7 @@ const WORKSPACE: &str = "Terraform workspace";
 pub(crate) struct Location {
     /// Only namespaces other than the default are part of its fingerprint.
     pub(crate) exact: BackendLocation,
-    /// The fingerprint without any namespace.
+    /// The fingerprint without any namespace, and with a `pg` database as its settings spell it.
     pub(crate) broad: Digest,
     namespaces: Vec<Namespace>,
 }
@@ -114,6 +116,13 @@ impl Backend {
         }
         shown.push(format!("{WORKSPACE} {workspace}"));
         let broad = Digest::of(identity.join("\0").as_bytes());
+        if self.r#type == "pg"
+            && let Some(database) =
+                pg_database::of(look_up("conn_str").or_else(|| look_up("$PG_CONN_STR")), look_up)
+        {
+            identity.retain(|part| !part.starts_with("conn_str=") && !part.starts_with("$PG"));
+            identity.push(format!("database={database}"));
+        }
         let namespaces = module_reader::namespaces(&self.r#type, workspace, |source| {
             look_up(source).filter(|_| !self.ignores(source))
         });
@@ -201,6 +210,7 @@ mod tests {
                 true,
             ),
             ("pg", json!({ "conn_str": "postgres://a/b" }), json!({ "conn_str": "postgres://a/c" }), false),
+            ("pg", json!({ "conn_str": "postgres://a/b" }), json!({ "conn_str": "dbname=b host=a" }), true),
             ("pg", json!({}), json!({ "table_name": "states" }), true),
             ("pg", json!({}), json!({ "table_name": "hunter2" }), false),
             ("s3", json!({ "region": "eu-west-1" }), json!({ "region": "us-east-1" }), true),

@@ -6,5 +6,6 @@ pub(crate) mod check;
 pub(crate) mod collect;
 mod location;
 pub(crate) mod outputs;
+mod pg_database;
 pub(crate) mod printed;
 pub(crate) mod terraform_workspace;
