@@ -39,10 +39,10 @@ impl Module {
         let mut module = Self::default();
         let names = files.iter().filter_map(|file| Some(file.file_name()?.to_owned()));
         for name in source_fetch::in_merge_order(names.collect(), source_fetch::Dialect::OpenTofu) {
-            let file = directory.join(name);
+            let file = directory.join(&name);
             match tree.storage.module_file(&tree.base.join(&file)) {
                 Ok(parsed) => {
-                    module.requirements.add(&parsed, is_tofu_file(&file));
+                    module.requirements.add(&parsed, is_tofu_file(&file), source_fetch::is_override(&name));
                     module.add(tree, directory, parsed);
                 }
                 Err(reason) => module.broken.push((file, reason)),

@@ -24,7 +24,10 @@ pub(crate) struct Requirements {
 }
 
 impl Requirements {
-    pub(crate) fn add(&mut self, file: &ModuleFile, is_tofu_file: bool) {
+    pub(crate) fn add(&mut self, file: &ModuleFile, is_tofu_file: bool, is_override: bool) {
+        if is_override && !file.required_versions.is_empty() {
+            self.terraform.clear();
+        }
         let set = if is_tofu_file { &mut self.tofu } else { &mut self.terraform };
         set.extend(file.required_versions.iter().cloned());
         self.tofu.extend(file.compatible_versions.iter().cloned());

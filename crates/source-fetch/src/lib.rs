@@ -67,7 +67,7 @@ pub use existing_state::{ExistingState, MigrationAdvice};
 pub use fetch::fetch;
 pub use git::reference_error;
 pub use module_calls::may_download_modules;
-pub use module_files::{Dialect, in_merge_order, terraform_files};
+pub use module_files::{Dialect, in_merge_order, is_override, terraform_files};
 pub use own_data::{find_own_data, is_own_data};
 pub use private_files::is_loaded_automatically;
 pub use remote::git_access;

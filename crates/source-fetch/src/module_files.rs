@@ -31,7 +31,8 @@ pub(crate) fn stem(name: &[u8]) -> Option<&[u8]> {
     EXTENSIONS.as_flattened().iter().find_map(|extension| name.strip_suffix(*extension))
 }
 
-pub(crate) fn is_override(name: &OsStr) -> bool {
+/// Whether the engine merges this file into the others, instead of adding it.
+pub fn is_override(name: &OsStr) -> bool {
     stem(name.as_encoded_bytes()).is_some_and(|stem| stem == b"override" || stem.ends_with(b"_override"))
 }
 

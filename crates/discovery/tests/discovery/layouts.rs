@@ -233,6 +233,13 @@ fn constraints_bind_only_the_engines_that_read_them() {
 }
 
 #[test]
+fn override_file_replaces_the_required_version() {
+    let required = |version: &str| format!("terraform {{\n required_version = \"{version}\"\n}}\n{RESOURCE}");
+    propose_explicit(&[("app/main.tf", &required("1.5.7")), ("app/a_override.tf", &required("1.11.4"))])
+        .sets("app", r#"terraform_version = "1.11.4""#);
+}
+
+#[test]
 fn tables_and_partitions_separate_states() {
     let pg = |table: &str| {
         format!(
