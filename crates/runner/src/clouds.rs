@@ -60,8 +60,6 @@ pub(crate) const CLOUDS: [Cloud; 14] = [
             "GOOGLE_CREDENTIALS",
             "GOOGLE_APPLICATION_CREDENTIALS",
             "GOOGLE_OAUTH_ACCESS_TOKEN",
-            "CLOUDSDK_AUTH_ACCESS_TOKEN*",
-            "CLOUDSDK_AUTH_CREDENTIAL_FILE_OVERRIDE",
             "TF_VAR_tfc_gcp_dynamic_credentials",
         ],
         selectors: &["GOOGLE_IMPERSONATE_SERVICE_ACCOUNT", "CLOUDSDK_CONFIG", "CLOUDSDK_CORE_ACCOUNT"],
@@ -78,8 +76,6 @@ pub(crate) const CLOUDS: [Cloud; 14] = [
             "ARM_CLIENT_CERTIFICATE*",
             "ARM_OIDC_TOKEN*",
             "ARM_USE_AKS_WORKLOAD_IDENTITY",
-            "AZURE_CLIENT_SECRET",
-            "AZURE_CLIENT_CERTIFICATE*",
             "TF_VAR_tfc_azure_dynamic_credentials",
         ],
         selectors: &["AZURE_CONFIG_DIR"],
@@ -104,6 +100,13 @@ pub(crate) const CLOUDS: [Cloud; 14] = [
     Cloud::new(&["SCW_*"], &[".config/scw"], Some("SCW_PROFILE")),
     Cloud::new(&["DATABRICKS_*"], &[".databrickscfg", ".databricks"], Some("DATABRICKS_CONFIG_PROFILE")),
     Cloud::new(&["SNOWFLAKE_*"], &[".snowflake"], Some("SNOWFLAKE_PROFILE")),
+];
+
+/// The variable that marks a run's workload identity for a cloud, and those that the cloud's own tools would prefer to that
+/// identity. Providers do not read them, so they are no identity of a workspace.
+const TOOL_CREDENTIALS: [(&str, &[&str]); 2] = [
+    ("TF_VAR_tfc_gcp_dynamic_credentials", &["CLOUDSDK_AUTH_ACCESS_TOKEN*"]),
+    ("TF_VAR_tfc_azure_dynamic_credentials", &lifecycle::identity::AZURE_LIBRARY_CREDENTIALS),
 ];
 
 pub(crate) fn matches_any(patterns: &[impl AsRef<str>], name: &str) -> bool {
@@ -146,12 +149,12 @@ impl Cloud {
     }
 }
 
-/// Patterns of the variables that are an identity in the same cloud as the variable `name` is.
+/// Patterns of the variables that the machine's variable `name` would compete with, as an identity in the same cloud.
 pub(crate) fn competing_identities(name: &str) -> Vec<&'static str> {
     let cloud = CLOUDS.iter().find(|cloud| cloud.is_identity(name));
-    Vec::from_iter(
-        cloud.into_iter().flat_map(|cloud| cloud.credentials.iter().chain(&cloud.profile)).copied(),
-    )
+    let of_providers = cloud.into_iter().flat_map(|cloud| cloud.credentials.iter().chain(&cloud.profile));
+    let of_tools = TOOL_CREDENTIALS.iter().filter(|(_, names)| matches_any(names, name));
+    of_providers.chain(of_tools.map(|(marker, _)| marker)).copied().collect()
 }
 
 /// The entries that `pass_env` lacks for runs to get the identities of a machine with these variables.

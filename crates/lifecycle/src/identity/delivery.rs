@@ -135,6 +135,9 @@ impl Delivery {
     }
 }
 
+/// The variables that Azure's libraries prefer to a workload identity.
+pub const AZURE_LIBRARY_CREDENTIALS: [&str; 2] = ["AZURE_CLIENT_SECRET", "AZURE_CLIENT_CERTIFICATE_PATH"];
+
 /// The variables for a cloud's CLI and client libraries, which do not read those of its provider. Without them, a hook or a
 /// provisioner would act as the machine.
 fn for_tools(placed: &Placed<'_>, environment: &Environment) -> Vec<(&'static str, String)> {
@@ -145,6 +148,12 @@ fn for_tools(placed: &Placed<'_>, environment: &Environment) -> Vec<(&'static st
             ("CLOUDSDK_AUTH_CREDENTIAL_FILE_OVERRIDE", text(&placed.settings_file)),
             ("CLOUDSDK_CONFIG", text(&placed.cli_directory)),
         ],
+        // The workspace's own secret goes with its own client.
+        Consumer::Azure { .. }
+            if AZURE_LIBRARY_CREDENTIALS.iter().any(|name| environment.contains_key(*name)) =>
+        {
+            vec![("AZURE_CONFIG_DIR", text(&placed.cli_directory))]
+        }
         Consumer::Azure { client } => {
             let mut variables = vec![
                 ("AZURE_CLIENT_ID", client.clone()),

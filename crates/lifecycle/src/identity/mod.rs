@@ -7,7 +7,7 @@ mod variables;
 
 use std::collections::BTreeMap;
 
-pub use delivery::{Delivery, Placed};
+pub use delivery::{AZURE_LIBRARY_CREDENTIALS, Delivery, Placed};
 pub use rotation::{MAX_TOKEN_LIFETIME, Rotation, Term, signing, terms};
 use serde::{Deserialize, Serialize};
 pub use subject::{Holder, SubjectTemplate, WEAKER};
@@ -151,6 +151,8 @@ mod tests {
         }
         assert_eq!([&plan["AZURE_CLIENT_ID"], &plan["AZURE_TENANT_ID"]], ["main", "tenant"]);
         assert!(["CLOUDSDK_CONFIG", "AZURE_CONFIG_DIR"].iter().all(|name| plan[*name] != apply[*name]));
+        let [plan, _] = exported(&format!("{text} AZURE_CLIENT_SECRET=own")).unwrap();
+        assert!(!plan.contains_key("AZURE_CLIENT_ID"));
     }
 
     #[test]

@@ -45,7 +45,9 @@ pub(super) fn provide(runner: &Runner, run_dir: &RunDir, spec: &mut Spec) -> Res
         if needs_launcher(step.environment.as_ref().unwrap_or(&spec.environment)) {
             confinement.visible.push(directory.clone());
             let environment = step.environment.get_or_insert_with(|| spec.environment.clone());
-            environment.insert("PATH".to_owned(), format!("{}:{path}", directory.display()));
+            if let Some(path) = environment.get_mut("PATH") {
+                *path = format!("{}:{path}", directory.display());
+            }
         }
     }
     Ok(())

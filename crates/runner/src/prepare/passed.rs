@@ -87,7 +87,11 @@ mod tests {
         let own = |name: &str| Environment::from([(name.to_owned(), String::new())]);
         assert!(is_overridden("AWS_ACCESS_KEY_ID", &own("AWS_WEB_IDENTITY_TOKEN_FILE")));
         assert!(is_overridden("AWS_SESSION_TOKEN", &own("AWS_ACCESS_KEY_ID")));
-        assert!(is_overridden("CLOUDSDK_AUTH_ACCESS_TOKEN_FILE", &own("GOOGLE_CREDENTIALS")));
+        assert!(is_overridden("CLOUDSDK_AUTH_ACCESS_TOKEN_FILE", &own("TF_VAR_tfc_gcp_dynamic_credentials")));
+        assert!(is_overridden("AZURE_CLIENT_SECRET", &own("TF_VAR_tfc_azure_dynamic_credentials")));
+        assert!(!is_overridden("ARM_CLIENT_SECRET", &own("AZURE_CLIENT_SECRET")));
+        assert!(!is_overridden("AZURE_CLIENT_SECRET", &own("ARM_CLIENT_SECRET")));
+        assert!(!is_overridden("GOOGLE_CREDENTIALS", &own("CLOUDSDK_AUTH_ACCESS_TOKEN")));
         assert!(is_overridden("AZURE_CLIENT_SECRET", &own("ARM_OIDC_TOKEN_FILE_PATH")));
         assert!(!is_overridden("AZURE_FEDERATED_TOKEN_FILE", &own("ARM_USE_AKS_WORKLOAD_IDENTITY")));
         assert!(!is_overridden("AWS_WEB_IDENTITY_TOKEN_FILE", &own("AWS_ROLE_ARN")));
