@@ -51,6 +51,7 @@ terraform {
   }
 }
 """
+ENCRYPTION_BODY = "\n".join(ENCRYPTION.splitlines()[4:-2]).replace("var.passphrase", '"a long passphrase"')
 
 Action = Callable[[Daemon, str], Run]
 
@@ -93,8 +94,9 @@ class Case:
     settings: dict = field(default_factory=dict)
     # Files that replace or add to the usual ones.
     files: dict[str, str] = field(default_factory=dict)
-    # The first version of Terraform that can do it.
+    # The first version of each engine that can do it.
     terraform: Version = EVERY
+    opentofu: Version = EVERY
 
 
 PATIENT = {"lock_timeout": "5s"}
@@ -175,6 +177,15 @@ CASES = {
         settings={"sensitive_variables": {"passphrase": "a passphrase of some length"}},
         files={"backend.tf": ENCRYPTION},
         terraform=NEVER,
+        opentofu=(1, 11),
+    ),
+    "encryption-by-environment": Case(
+        apply(),
+        ["apply", "state pull"],
+        BEFORE,
+        settings={"sensitive_environment": {"TF_ENCRYPTION": ENCRYPTION_BODY}},
+        files={"backend.tf": ""},
+        terraform=NEVER,
     ),
     "force-unlock": Case(
         state("force-unlock", LOCK), [f"force-unlock -force {LOCK}"], BEFORE, "Planned and Finished"
@@ -214,7 +225,7 @@ def table() -> list:
         pytest.param(series, name, marks=[pytest.mark.slow] if series in SLOW_SERIES else [])
         for series in SERIES + SLOW_SERIES
         for name, case in CASES.items()
-        if is_opentofu(series) or version_of(series) >= case.terraform
+        if version_of(series) >= (case.opentofu if is_opentofu(series) else case.terraform)
     ]
 
 
@@ -313,11 +324,29 @@ def test_command_lines(shared_daemon, backend, series, case_name):
     calls = [line.split(" ", 1) for line in (scratch / "calls").read_text().splitlines()]
     failed = [line for status, line in calls if status != "0" and (status, line.split()[0]) != ("2", "plan")]
     assert not failed, run.log()
+    assert "Unable to open CLI configuration" not in run.log()
     for first, *others in map(str.split, case.commands):
         lines = [line for _, line in calls if line.split()[0] == first]
         assert any(all(word in line for word in others) for line in lines), (first, others, calls)
     assert resources_in(backend.states[name]) == case.resources
     assert name not in backend.locks
+
+
+def test_opentofu_before_1_11_refuses_a_key_that_its_apply_would_get_wrong(daemon):
+    files = {
+        "main.tf": ENCRYPTION + 'resource "terraform_data" "one" {}',
+        "terraform.tfvars": 'passphrase = "only a placeholder"',
+    }
+    secret = {"passphrase": "a passphrase of some length"}
+    daemon.workspace("app", files, terraform=engine_of_series("opentofu-1.9"), sensitive_variables=secret)
+    daemon.start()
+
+    assert "TF_ENCRYPTION" in daemon.run("app", "--auto-apply").expect("Plan Errored").show()["error"]
+    daemon.run("app", "--plan-only").expect("Planned and Finished")
+    saved = request("save-plan")(daemon, "app").ends("Planned and Saved")
+    saved.act("confirm", "--yes").ends("Apply Errored")
+    assert "wrong key" in saved.log()
+    assert "Creating..." not in saved.log()
 
 
 # Passes for OpenTofu 1.12, whose destroy of a resource with `destroy = false` fails without the option.

@@ -19,6 +19,8 @@ pub const QUIET_INIT: &str = "quiet-init";
 /// The first line of the warning.
 pub(crate) const WARNING: &str = "Warning: Unmanaged providers are in effect";
 const PARAGRAPHS: u8 = 2;
+/// Follows the engine's output. The pipe itself may stay open, in a process that the engine has left behind.
+const END: &str = "\0end of init";
 
 /// Runs the command after [`QUIET_INIT`], and ends as it did.
 pub fn run_quiet_init(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
@@ -39,10 +41,11 @@ pub fn run_quiet_init(mut arguments: impl Iterator<Item = OsString>) -> ExitCode
 
 fn run_filtered(mut command: Command) -> Result<ExitStatus, Error> {
     // One pipe keeps errors in their place among the other lines.
-    let (reader, writer) = io::pipe()?;
-    command.stdout(writer.try_clone()?).stderr(writer);
+    let (reader, mut writer) = io::pipe()?;
+    command.stdout(writer.try_clone()?).stderr(writer.try_clone()?);
     let filter = std::thread::spawn(|| copy_without_warning(BufReader::new(reader), io::stdout()));
     let status = schema_cache::block_on(async { Relay::new()?.run(command).await });
+    writer.write_all(format!("{END}\n").as_bytes())?;
     let _ = filter.join();
     status
 }
@@ -63,6 +66,10 @@ fn copy_without_warning(input: impl BufRead, mut output: impl Write) -> io::Resu
     let mut held = Vec::new();
     for line in input.split(b'\n') {
         let line = line?;
+        if let Some(unfinished) = line.strip_suffix(END.as_bytes()) {
+            held.extend(unfinished);
+            break;
+        }
         let plain = text::without_colours(&String::from_utf8_lossy(&line));
         let plain = plain.trim();
         held.extend(line.into_iter().chain(*b"\n"));
@@ -121,6 +128,16 @@ mod tests {
                 assert_eq!(filtered(&format!("Before\n{warning}{after}")), format!("Before\n{after}"));
             }
         }
+    }
+
+    #[test]
+    fn a_process_that_outlives_the_engine_is_not_awaited() {
+        let (input, keeps_it_alive) = io::pipe().unwrap();
+        let mut engine = Command::new("sh");
+        engine.args(["-c", "exec 3<&0; cat <&3 &"]).stdin(input);
+        assert!(run_filtered(engine).unwrap().success());
+        drop(keeps_it_alive);
+        assert_eq!(filtered(&format!("Done{END}\nLater\n")), "Done");
     }
 
     #[test]

@@ -1,4 +1,5 @@
-//! Tells that a change to OpenTofu's state encryption has not reached the state yet, so that the run needs an apply.
+//! Checks OpenTofu's state encryption: whether its keys need variables, and whether a change to it has yet to reach the state, so
+//! that the run needs an apply.
 //!
 //! OpenTofu rewrites the state only in an apply, and plans no change for it. It can read a state of another method or key only
 //! through a `fallback`, so a fallback marks every such migration.
@@ -38,19 +39,28 @@ enum Form {
 struct Methods {
     primary: Option<String>,
     fallback: Option<String>,
+    /// Whether any part of the `encryption` block refers to a variable, or to a local value, which may.
+    uses_variables: bool,
+}
+
+/// Fails if a key may depend on a variable. Runs in the root module, with the environment of the plan or the apply.
+pub fn run_key_check() -> ExitCode {
+    if !Methods::read().uses_variables {
+        return ExitCode::SUCCESS;
+    }
+    let _ = writeln!(
+        io::stderr(),
+        "\nError: This version of OpenTofu could encrypt the state with the wrong key\n\nThe `encryption` block uses variables or \
+         locals, and before 1.11 an apply cannot be given the plan's values. Use OpenTofu 1.11 or later, or move the key provider to \
+         the sensitive environment variable {VARIABLE}."
+    );
+    ExitCode::FAILURE
 }
 
 /// Runs in the root module, with the environment of the plan.
 pub fn run_check() -> ExitCode {
-    let root = Path::new(".");
-    let mut methods = Methods::default();
-    for name in source_fetch::terraform_files(root, Dialect::OpenTofu).unwrap_or_default() {
-        let bytes =
-            File::open(&name).ok().and_then(|file| files::text::read_bytes(file, MAX_FILE_BYTES).ok());
-        methods.add_file(&String::from_utf8_lossy(&bytes.unwrap_or_default()));
-    }
-    methods.add_variable(&std::env::var(VARIABLE).unwrap_or_default());
-    let stored = stored_form(root);
+    let methods = Methods::read();
+    let stored = stored_form(Path::new("."));
     let Some(problem) = methods.problem(|| stored) else { return ExitCode::SUCCESS };
     let [primary, fallback] =
         [&methods.primary, &methods.fallback].map(|method| method.as_deref().unwrap_or_default());
@@ -79,6 +89,18 @@ fn stored_form(root: &Path) -> Option<Form> {
 }
 
 impl Methods {
+    /// Reads the module in the current directory, and the environment.
+    fn read() -> Self {
+        let mut methods = Self::default();
+        for name in source_fetch::terraform_files(Path::new("."), Dialect::OpenTofu).unwrap_or_default() {
+            let bytes =
+                File::open(&name).ok().and_then(|file| files::text::read_bytes(file, MAX_FILE_BYTES).ok());
+            methods.add_file(&String::from_utf8_lossy(&bytes.unwrap_or_default()));
+        }
+        methods.add_variable(&std::env::var(VARIABLE).unwrap_or_default());
+        methods
+    }
+
     /// Describes how the state differs from what the next apply would write.
     fn problem(&self, stored: impl FnOnce() -> Option<Form>) -> Option<&'static str> {
         use Form::{Encrypted, Unencrypted};
@@ -118,6 +140,7 @@ impl Methods {
     fn add_native(&mut self, encryption: &Body<'_>, text: &str) {
         let method =
             |body: &Body<'_>| text.get(body.attribute("method")?.value.span.clone()).map(str::to_owned);
+        self.uses_variables |= native_uses_variables(encryption, text);
         for state in blocks(encryption, "state") {
             self.primary = method(state).or(self.primary.take());
             self.fallback = blocks(state, "fallback").find_map(method).or(self.fallback.take());
@@ -129,11 +152,31 @@ impl Methods {
             Node::String(reference) => Some(reference.to_string()),
             _ => None,
         };
+        self.uses_variables |= json_uses_variables(encryption);
         for state in properties(encryption, "state") {
             self.primary = method(state).or(self.primary.take());
             self.fallback = properties(state, "fallback").find_map(method).or(self.fallback.take());
         }
     }
+}
+
+fn native_uses_variables(body: &Body<'_>, text: &str) -> bool {
+    body.attributes.iter().filter_map(|attribute| text.get(attribute.value.span.clone())).any(names_variable)
+        || body.blocks.iter().any(|block| native_uses_variables(&block.body, text))
+}
+
+fn json_uses_variables(node: &Node) -> bool {
+    match node {
+        Node::Null | Node::Scalar(_) => false,
+        Node::String(template) => names_variable(template),
+        Node::Array(items) => items.iter().any(json_uses_variables),
+        Node::Object(members) => members.iter().any(|(_, value)| json_uses_variables(value)),
+    }
+}
+
+fn names_variable(expression: &str) -> bool {
+    let mut words = expression.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '.');
+    words.any(|word| matches!(word.split('.').next(), Some("var" | "local")))
 }
 
 fn blocks<'a, 't>(body: &'a Body<'t>, kind: &'a str) -> impl Iterator<Item = &'a Body<'t>> {
@@ -189,9 +232,34 @@ mod tests {
             let method =
                 |form| if form == Encrypted { "method.aes_gcm.a" } else { "method.unencrypted.a" }.to_owned();
             assert_eq!(
-                Methods { primary: Some(method(primary)), fallback: fallback.map(method) }.problem(|| stored),
+                Methods {
+                    primary: Some(method(primary)),
+                    fallback: fallback.map(method),
+                    ..Methods::default()
+                }
+                .problem(|| stored),
                 expected
             );
+        }
+    }
+
+    #[test]
+    fn only_variables_within_the_encryption_block_count() {
+        let native = |passphrase: &str| {
+            let key = format!("key_provider \"pbkdf2\" \"a\" {{ passphrase = {passphrase} }}");
+            format!("terraform {{\nbackend \"s3\" {{ key = var.key }}\nencryption {{\n{key}\n}}\n}}")
+        };
+        let json = r#"{"terraform": {"encryption": {"key_provider": [{"pbkdf2": {"a": {"passphrase": "${var.a}"}}}]}}}"#;
+        for (text, expected) in [
+            (native("var.a"), true),
+            (native("trimspace(local.a)"), true),
+            (native("var[\"a\"]"), true),
+            (json.to_owned(), true),
+            (native("\"https://vault.local/variety\""), false),
+        ] {
+            let mut methods = Methods::default();
+            methods.add_file(&text);
+            assert_eq!(methods.uses_variables, expected, "{text}");
         }
     }
 }

@@ -16,6 +16,8 @@ pub const ASSUME_ROLE: &str = "assume-role";
 pub const MODULES: &str = "install-modules";
 /// Warns if OpenTofu has yet to rewrite the state with another encryption.
 pub const CHECK_ENCRYPTION: &str = "check-state-encryption";
+/// Refuses an encryption key that the apply could get wrong.
+pub const CHECK_KEY_VARIABLES: &str = "check-key-variables";
 /// Refuses a state in a temporary directory.
 pub const CHECK_STATE_PATH: &str = "check-state-path";
 /// Creates the plan.

@@ -51,10 +51,7 @@ pub(super) async fn apply(
     let commands = Commands { run_dir: &run_dir, stages: &settings };
     let mut own = match &apply.state_edit {
         Some(edit) => state_edit::apply(runner, &commands, edit)?,
-        None => {
-            let version = &apply.engine_version;
-            vec![key_variables::provide(&commands, version, commands.apply(version))?]
-        }
+        None => vec![commands.apply(&apply.engine_version)],
     };
     for step in &mut own {
         step.confinement.clone_from(&confinement);
@@ -72,6 +69,9 @@ pub(super) async fn apply(
     let extras = unit::Extras { runner, run_dir: &run_dir, place: &place, stages: &settings };
     spec.steps.splice(at..at, hooks.at(HookPoint::BeforeApply).chain(extras.role(Stage::Apply)));
     spec.steps.extend(state_path::step(runner, &run_dir, &place, &settings)?);
+    let check =
+        key_variables::check(runner, &settings, &apply.engine_version).filter(|_| apply.state_edit.is_none());
+    spec.steps.extend(check.map(|check| Step { confinement: confinement.clone(), ..check }));
     spec.steps.extend(own);
     // OpenTofu may encrypt the state.
     if report.as_ref().is_none_or(|report| report.state != DetectedStorage::ByDaemon)
@@ -93,6 +93,7 @@ pub(super) async fn apply(
         schemas::wrap(runner, &run_dir, &settings, &mut spec.steps)?;
     }
     connect_exports(runner, &run_dir, &settings, Stage::Apply, &mut spec.steps)?;
+    super::provider_cache::quiet_init(runner, &run_dir, &settings, &mut spec.steps);
     let regular =
         report.and_then(|report| report.state_file).unwrap_or_else(|| settings.root.join(REGULAR_STATE));
     spec.preamble = preamble(&terraform) + &notes;

@@ -1,55 +1,24 @@
-//! Gives `apply` the variables of its encryption keys in OpenTofu 1.8 to 1.10.
+//! The step that keeps OpenTofu 1.8 to 1.10 from encrypting a state with another key than its plan had.
 //!
-//! These versions need the values before they can read the saved plan, but refuse `-var-file` together with one.
+//! These versions allow variables in an `encryption` block, but refuse `-var-file` together with a saved plan. Their apply
+//! would take a default, or a value from `terraform.tfvars`, and no later run could read the state.
 
 use executor::Step;
-use lifecycle::StageError;
-use serde_json::{Map, Value};
 use versions::Engine;
 
-use super::commands::Commands;
 use super::subcommand::Subcommand;
-use crate::run_files::read_json;
+use crate::machine::Runner;
+use crate::stage_settings::StageSettings;
+use crate::steps::CHECK_KEY_VARIABLES;
 
-/// Longer values are no settings of a key, and could exceed the size of an environment.
-const MAX_VALUE_BYTES: usize = 4096;
-
-/// Adds the workspace's variables to the environment of the step `apply`, if this version needs them there.
-pub(super) fn provide(commands: &Commands<'_>, version: &str, mut apply: Step) -> Result<Step, StageError> {
-    let Commands { run_dir, stages } = commands;
+/// `None` unless the engine is one of these versions. The caller confines the step.
+pub(super) fn check(runner: &Runner, stages: &StageSettings, version: &str) -> Option<Step> {
     let engine = stages.terraform().engine;
     let takes_variables = |subcommand: Subcommand| subcommand.takes_variables(engine, version);
-    if engine == Engine::Tofu && takes_variables(Subcommand::Init) && !takes_variables(Subcommand::Apply) {
-        let values: Map<String, Value> = read_json(&run_dir.variables())?.unwrap_or_default();
-        let environment = apply.environment.get_or_insert_with(|| stages.environment.clone());
-        environment.extend(values.into_iter().filter_map(|(name, value)| variable(&name, value)));
-    }
-    Ok(apply)
-}
-
-fn variable(name: &str, value: Value) -> Option<(String, String)> {
-    let text = match value {
-        Value::String(text) => text,
-        Value::Bool(_) | Value::Number(_) => value.to_string(),
-        Value::Null | Value::Array(_) | Value::Object(_) => return None,
-    };
-    let fits = text.len() <= MAX_VALUE_BYTES && !text.contains('\0') && !name.contains(['\0', '=']);
-    fits.then(|| (format!("TF_VAR_{name}"), text))
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn only_values_that_fit_into_an_environment_are_passed() {
-        let text = |value| variable("key", value).map(|(_, text)| text);
-        assert_eq!(text(json!("a \"phrase\"")).as_deref(), Some("a \"phrase\""));
-        assert_eq!(text(json!(32)).as_deref(), Some("32"));
-        for value in [json!(null), json!(["a"]), json!("a\0"), json!("a".repeat(MAX_VALUE_BYTES + 1))] {
-            assert_eq!(text(value), None);
-        }
-    }
+    let is_affected =
+        engine == Engine::Tofu && takes_variables(Subcommand::Init) && !takes_variables(Subcommand::Apply);
+    is_affected.then(|| Step {
+        working_dir: Some(stages.root.clone()),
+        ..Step::new(CHECK_KEY_VARIABLES, runner.program()).arguments([CHECK_KEY_VARIABLES])
+    })
 }

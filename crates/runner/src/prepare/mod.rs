@@ -46,7 +46,6 @@ impl Runner {
             Work::Plan(plan) => plan::plan(self, job, plan, owner).await,
             Work::Apply(apply) => apply::apply(self, job, apply, owner).await,
         }?;
-        provider_cache::quiet_init(self, &run_dir, &mut spec.steps);
         aws_cli::provide(self, &run_dir, &mut spec)?;
         Ok(spec)
     }

@@ -108,6 +108,7 @@ pub(super) async fn plan(
         .iter_mut()
         .filter(|step| step.time_limit.is_none())
         .for_each(|step| step.limit_time(job.limits.plan, "plan_time_limit in the server block"));
+    provider_cache::quiet_init(runner, &run_dir, &stages, &mut spec.steps);
     spec.steps.splice(..0, install);
     spec.environment = stages.environment;
     Ok(spec)
@@ -166,6 +167,11 @@ fn terraform_steps(
     if let Some(edit) = &plan.state_edit {
         steps.push(confined(state_edit::preview(runner, &commands, edit)?));
         return Ok(steps);
+    }
+    // A plan outside the queue may never be applied, so only its apply checks this.
+    if !plan.arguments.iter().any(|argument| argument == "-lock=false") {
+        let version = stages.terraform().version.unwrap_or_default();
+        steps.extend(super::key_variables::check(runner, stages, &version).map(confined));
     }
     for mut step in commands.plan(plan) {
         if step.name == SHOW && plans_with_cached {

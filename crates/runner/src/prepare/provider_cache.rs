@@ -71,8 +71,14 @@ fn self_test(runner: &Runner, run_dir: &RunDir, terraform: Terraform) -> SelfTes
     }
 }
 
-/// Starts each fast `init` through the filter of its warning. The filter must be the outermost wrapper.
-pub(super) fn quiet_init(runner: &Runner, run_dir: &RunDir, steps: &mut [Step]) {
+/// Starts each fast `init` through the filter of its warning, if the engine has that. The filter must be the outermost wrapper.
+pub(super) fn quiet_init(runner: &Runner, run_dir: &RunDir, stages: &StageSettings, steps: &mut [Step]) {
+    let Terraform { engine, version, .. } = stages.terraform();
+    if engine != versions::Engine::Terraform
+        || !version.is_some_and(|version| crate::terraform::is_at_least(&version, (1, 16)))
+    {
+        return;
+    }
     let file = provider_cache::init_environment_file(&run_dir.providers());
     for step in steps.iter_mut().filter(|step| step.extra_environment.as_ref() == Some(&file)) {
         let program = std::mem::replace(&mut step.program, runner.program().to_owned());

@@ -111,6 +111,8 @@ fn edit_copy(edit: &StateEdit, state: &[u8], engine: &Path, scratch: &Path) -> R
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"TF_")) {
         command.env_remove(name);
     }
+    // Otherwise the engine warns about the machine's own file, which isolation hides.
+    command.env("TF_CLI_CONFIG_FILE", "/dev/null");
     output(command.current_dir(scratch).args(edit.subcommand().split(' ')).args(edit.addresses()))?;
     Ok(serde_json::from_slice(&std::fs::read(copy)?)?)
 }
