@@ -153,7 +153,10 @@ mod tests {
         };
         assert_eq!(get(1).await, [1, 1]);
         assert_eq!(get(2).await, [1, 1]);
-        store.lock_workspace(locked, Lock { by: "user".into(), reason: None, at: now }).await.unwrap();
+        store
+            .lock_workspace(locked, Lock { by: "user".into(), reason: String::new(), at: now })
+            .await
+            .unwrap();
         assert_eq!(get(3).await, [3, 1]);
         store.remove(lifecycle::id::TokenId::generate()).await.unwrap();
         assert_eq!(get(4).await, [3, 1]);
