@@ -187,7 +187,11 @@ fn warning_is_said_once_and_without_the_name_of_its_setting() {
 #[test]
 fn stops_that_read_alike_give_one_warning() {
     let mut plan = waiting_plan();
-    let stop = |run| lifecycle::flag::Flag { run: Some(id(run)), ..flag(lifecycle::flag::Kind::Stopped) };
+    let stop = |run| lifecycle::flag::Flag {
+        run: Some(id(run)),
+        subject: "Release".into(),
+        ..flag(lifecycle::flag::Kind::Stopped)
+    };
     plan.0.flags = vec![stop(7), stop(8)];
 
     assert_eq!(readiness::of(&plan.0, &plan.1).warnings().count(), 2);
