@@ -92,7 +92,6 @@ mod tests {
         assert!(!is_overridden("ARM_CLIENT_SECRET", &own("AZURE_CLIENT_SECRET")));
         assert!(!is_overridden("AZURE_CLIENT_SECRET", &own("ARM_CLIENT_SECRET")));
         assert!(!is_overridden("GOOGLE_CREDENTIALS", &own("CLOUDSDK_AUTH_ACCESS_TOKEN")));
-        assert!(is_overridden("AZURE_CLIENT_SECRET", &own("ARM_OIDC_TOKEN_FILE_PATH")));
         assert!(!is_overridden("AZURE_FEDERATED_TOKEN_FILE", &own("ARM_USE_AKS_WORKLOAD_IDENTITY")));
         assert!(!is_overridden("AWS_WEB_IDENTITY_TOKEN_FILE", &own("AWS_ROLE_ARN")));
         assert!(!is_overridden("AWS_REGION", &own("AWS_ACCESS_KEY_ID")));

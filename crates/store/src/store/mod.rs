@@ -427,7 +427,7 @@ mod tests {
         let store = Store::open(dir.path()).await.unwrap();
         let now = jiff::Timestamp::UNIX_EPOCH;
         let mut names = Vec::new();
-        pragma(&store, "PRAGMA max_page_count = 120").await;
+        pragma(&store, "PRAGMA max_page_count = 160").await;
         let error = loop {
             let name = format!("{}-{}", names.len(), "x".repeat(1000));
             match store.create_workspace(NewWorkspace::named(name.as_str(), now)).await {
