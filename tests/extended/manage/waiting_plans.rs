@@ -100,7 +100,7 @@ async fn confirmations_cover_only_warnings_that_were_shown() {
     let (visitor, path) =
         (Visitor::sign_in(&world, "owner").await, format!("/app/acme/workspaces/net/runs/{}", run.id));
     let html = visitor.post(&format!("{path}/apply"), "token=0000&applies=true").await.unwrap_err();
-    assert!(html.contains("Not done") && html.contains("confirmed yet"), "{html}");
+    assert!(html.contains("Not done") && html.contains("first plan"), "{html}");
 
     ok(&world, "freeze start net --reason incident");
     let form = "code.frozen=frozen&reason=x";
