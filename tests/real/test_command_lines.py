@@ -343,7 +343,7 @@ def test_opentofu_before_1_11_refuses_a_key_that_its_apply_would_get_wrong(daemo
 
     assert "TF_ENCRYPTION" in daemon.run("app", "--auto-apply").expect("Plan Errored").show()["error"]
     daemon.run("app", "--plan-only").expect("Planned and Finished")
-    saved = request("save-plan")(daemon, "app").ends("Planned and Saved")
+    saved = request("save-plan")(daemon, "app").expect("Planned and Saved")
     saved.act("confirm", "--yes").ends("Apply Errored")
     assert "wrong key" in saved.log()
     assert "Creating..." not in saved.log()
