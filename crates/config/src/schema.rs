@@ -915,7 +915,11 @@ pub(crate) const PULL_REQUESTS: Schema = Schema {
             "none",
             "Source branches that are treated like forks",
         ),
-        entry("comment", "true").doc("bool", "`true`", "Post the plan as a comment"),
+        entry("comment", "\"values\"").doc(
+            "`true`, `\"values\"` or `false`",
+            "`true`",
+            "Post the plan as a comment, without or [with its values](../guides/pull-requests.md#show-values-and-errors)",
+        ),
         entry("apply", "\"after_merge\"").doc(
             "`\"after_merge\"` or `\"off\"`",
             "`\"off\"`",

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use reqwest::Method;
+use reqwest::header::HeaderValue;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
@@ -31,6 +32,8 @@ pub struct Forge {
     open: Mutex<Vec<Page<PullRequest>>>,
     /// The last list of comments, and its start.
     comments: Mutex<(Timestamp, Vec<Page<Comment>>)>,
+    /// The ETag of the repository's last document, and whether that called it private.
+    visibility: Mutex<Option<(HeaderValue, bool)>>,
     contributors: Recent<Option<Contributors>>,
     accounts: Recent<Option<i64>>,
 }
@@ -54,6 +57,7 @@ impl Forge {
             git_user: connection.site.kind.profile().git_user,
             open: Mutex::default(),
             comments: Mutex::default(),
+            visibility: Mutex::default(),
             contributors: Recent::default(),
             accounts: Recent::default(),
         }
@@ -88,6 +92,19 @@ impl Forge {
     /// that does not limit writes.
     pub fn write_delay(&self, allowance: usize) -> Duration {
         self.client.write_delay(allowance)
+    }
+
+    /// Whether the forge says now that the repository is not public. GitHub charges nothing while the repository is unchanged.
+    pub async fn is_private(&self) -> Result<bool, Error> {
+        let mut last = self.visibility.lock().await;
+        let request = last.as_ref().map_or(Request::Get, |(etag, _)| Request::Revalidate(etag));
+        let response = self.client.send(request, "").await?;
+        if let Some((_, is_private)) = last.as_ref().filter(|_| response.is_unmodified()) {
+            return Ok(*is_private);
+        }
+        let is_private = self.dialect.is_private(&response.json()?);
+        *last = response.etag().map(|etag| (etag, is_private));
+        Ok(is_private)
     }
 
     /// The open pull requests.

@@ -259,6 +259,8 @@ pub trait ForgeApi: Send + Sync {
     }
     /// See [`Forge::forget_git_login`].
     async fn forget_git_login(&self);
+    /// See [`Forge::is_private`].
+    async fn is_private(&self) -> Result<bool, forge_client::Error>;
     /// See [`Forge::open_pull_requests`].
     async fn open_pull_requests(&self) -> Result<Vec<PullRequest>, forge_client::Error>;
     /// See [`Forge::pull_request`].
@@ -328,6 +330,10 @@ impl ForgeApi for Forge {
 
     async fn forget_git_login(&self) {
         Self::forget_git_login(self).await
+    }
+
+    async fn is_private(&self) -> Result<bool, forge_client::Error> {
+        Self::is_private(self).await
     }
 
     async fn open_pull_requests(&self) -> Result<Vec<PullRequest>, forge_client::Error> {

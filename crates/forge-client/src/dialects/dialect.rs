@@ -84,6 +84,9 @@ pub(crate) trait Dialect: Debug + Sync {
     /// Whether the comment is known to have the text that its author wrote. Other users can edit it, and it keeps its author.
     async fn is_original(&self, client: &Client, comment: &Comment) -> Result<bool, Error>;
 
+    /// Whether the repository's document says that it is not public.
+    fn is_private(&self, repository: &Value) -> bool;
+
     /// Whether the user's role can set statuses, by the repository's document. `None` if it does not say.
     fn can_report(&self, repository: &Value) -> Option<bool>;
 

@@ -102,6 +102,11 @@ impl Dialect for Gitea {
         Ok(comment.updated_at == comment.created_at)
     }
 
+    /// `internal` marks a repository that is not private itself, but whose owner is.
+    fn is_private(&self, repository: &Value) -> bool {
+        repository["private"] == true || repository["internal"] == true
+    }
+
     fn can_report(&self, repository: &Value) -> Option<bool> {
         repository["permissions"]["push"].as_bool()
     }

@@ -120,6 +120,11 @@ impl Dialect for GitHub {
         graphql::is_null(&client.query(query, &comment.node).await?["node"], "lastEditedAt")
     }
 
+    /// An internal repository is `private` too.
+    fn is_private(&self, repository: &Value) -> bool {
+        repository["private"] == true
+    }
+
     fn can_report(&self, repository: &Value) -> Option<bool> {
         repository["permissions"]["push"].as_bool()
     }

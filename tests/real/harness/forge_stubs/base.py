@@ -85,6 +85,8 @@ class Stub(ThreadingHTTPServer):
         # API requests that were not answered with 304.
         self.charged = 0
         self.is_renamed = self.is_read_only = False
+        # "public", "internal" or "private". With `None`, the repository's document does not say.
+        self.visibility: str | None = "private"
         # A status and a text with which git requests are refused.
         self.git_fault: tuple[int, str] | None = None
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()

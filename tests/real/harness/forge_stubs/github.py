@@ -256,7 +256,8 @@ class GitHub(Stub):
         match method, path:
             # `repos/get`
             case "GET", []:
-                return 200, {"permissions": {"push": True}}
+                shown = {"private": self.visibility != "public", "visibility": self.visibility}
+                return 200, {"permissions": {"push": True}} | (shown if self.visibility else {})
             # `pulls/list`
             case "GET", ["pulls"]:
                 return self.list_pulls()

@@ -268,7 +268,8 @@ class GitLab(Stub):
         match method, path:
             # "Projects API".
             case "GET", []:
-                return 200, {"permissions": {"project_access": {"access_level": self.role}}}
+                shown = {"visibility": self.visibility} if self.visibility else {}
+                return 200, {"permissions": {"project_access": {"access_level": self.role}}} | shown
             # "Branches API".
             case "GET", ["repository", "branches", "main"]:
                 can_push = self.role >= self.MAINTAINER

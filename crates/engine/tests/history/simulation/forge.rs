@@ -118,6 +118,7 @@ pub struct Forge {
     pub pull_requests: Vec<PullRequest>,
     pub remarks: Vec<Remark>,
     pub was_restored: bool,
+    pub is_public: bool,
     /// Whether commits are not linked to their pull requests yet.
     pub links_late: bool,
     /// Statuses, keyed by commit and context.

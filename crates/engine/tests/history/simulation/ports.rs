@@ -226,6 +226,10 @@ impl ForgeApi for Shared {
 
     async fn forget_git_login(&self) {}
 
+    async fn is_private(&self) -> Result<bool, forge_client::Error> {
+        self.request(None, |forge| !forge.is_public)
+    }
+
     async fn contributors(
         &self,
         commit: &str,

@@ -123,6 +123,10 @@ impl Dialect for GitLab {
         notes::is_original(client, comment).await
     }
 
+    fn is_private(&self, repository: &Value) -> bool {
+        matches!(repository["visibility"].as_str(), Some("private" | "internal"))
+    }
+
     fn can_report(&self, repository: &Value) -> Option<bool> {
         access_level(repository).map(|level| level >= DEVELOPER)
     }
