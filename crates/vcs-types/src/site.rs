@@ -104,6 +104,11 @@ impl Site {
         format!("{}{}{page}", self.repository_url(identifier), self.kind.profile().page_prefix)
     }
 
+    /// The directory of the pages that show the files of a commit. A file's path follows after a slash.
+    pub fn files_url(&self, identifier: &str, commit: &str) -> String {
+        self.page_url(identifier, &format!("{}/{commit}", self.kind.profile().file_page))
+    }
+
     /// A pull request's web page.
     pub fn pull_request_url(&self, identifier: &str, number: u64) -> String {
         self.page_url(identifier, &format!("{}/{number}", self.kind.profile().pull_request_page))
@@ -163,6 +168,13 @@ mod tests {
         ] {
             assert_eq!(forge.identifier(url), None, "{url}");
         }
+    }
+
+    #[test]
+    fn files_url_follows_forge() {
+        let urls = ForgeKind::ALL.map(|kind| site(kind, "https://git.example").files_url("a/b", "c0ffee"));
+        let pages = ["blob", "-/blob", "src/commit"];
+        assert_eq!(urls, pages.map(|page| format!("https://git.example/a/b/{page}/c0ffee")));
     }
 
     #[test]

@@ -14,6 +14,7 @@ pub(super) const PROFILE: Profile = Profile {
     api_url: |_, url| format!("{url}/api/v1"),
     page_prefix: "/",
     pull_request_page: "pulls",
+    file_page: "src/commit",
     comment_anchor: "issuecomment-",
     pull_request_refs: "refs/pull",
     webhooks: Webhooks {

@@ -14,6 +14,7 @@ pub(super) const PROFILE: Profile = Profile {
     api_url,
     page_prefix: "/",
     pull_request_page: "pull",
+    file_page: "blob",
     comment_anchor: "issuecomment-",
     pull_request_refs: "refs/pull",
     webhooks: Webhooks {

@@ -14,6 +14,7 @@ pub(super) const PROFILE: Profile = Profile {
     api_url: |_, url| format!("{url}/api/v4"),
     page_prefix: "/-/",
     pull_request_page: "merge_requests",
+    file_page: "blob",
     comment_anchor: "note_",
     pull_request_refs: "refs/merge-requests",
     webhooks: Webhooks {

@@ -25,6 +25,8 @@ pub struct Profile {
     pub(crate) page_prefix: &'static str,
     /// The page that lists pull requests by number.
     pub(crate) pull_request_page: &'static str,
+    /// The page that shows a file, before its commit and path.
+    pub(crate) file_page: &'static str,
     /// What precedes a comment's ID in its anchor.
     pub(crate) comment_anchor: &'static str,
     /// The ref below which the heads of pull requests are published.

@@ -1,0 +1,142 @@
+//! Groups the checks of many runs, so that whatever is equal appears once.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::{Check, Enforcement, Finding, Level, Source, Summary, Verdict};
+
+/// One check, in all runs that have it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "CheckGroup")]
+pub struct Group {
+    /// What kind of check it is.
+    pub source: Source,
+    /// Its name in the configuration. A policy's is `SET/POLICY`.
+    pub name: String,
+    /// The point of a hook or the stage of a run task, such as `after_plan`.
+    pub when: Option<String>,
+    /// How it ended, worst first. Each of its runs is in exactly one entry.
+    pub results: Vec<Shared<Status>>,
+    /// The texts that are not empty, those of the worst results first.
+    pub summaries: Vec<Shared<Summary>>,
+    /// The findings, worst first, and then those of the fewest runs.
+    pub findings: Vec<Shared<Finding>>,
+    /// The most findings that one run left out.
+    pub more: usize,
+}
+
+/// Something that is equal in several runs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Shared{T}")]
+pub struct Shared<T> {
+    /// What they share.
+    #[serde(flatten)]
+    pub item: T,
+    /// The positions of those runs, ascending.
+    pub runs: Vec<usize>,
+}
+
+/// How a check ended, and what that does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "CheckStatus")]
+pub struct Status {
+    /// How it ended.
+    pub result: Verdict,
+    /// The enforcement level of a run task or a policy.
+    pub enforcement: Option<Enforcement>,
+}
+
+impl Status {
+    /// Such as "passed", "failed (advisory)" or "failed (soft-mandatory, overridden)". It has no free text.
+    pub fn words(self) -> String {
+        match (self.result, self.enforcement.map(Enforcement::words)) {
+            (Verdict::Failed, Some(level)) => format!("failed ({level})"),
+            (Verdict::Overridden, Some(level)) => format!("failed ({level}, overridden)"),
+            (Verdict::Warned, Some(level)) if self.enforcement == Some(Enforcement::Advisory) => {
+                format!("warned ({level})")
+            }
+            (result, _) => result.words().to_owned(),
+        }
+    }
+}
+
+impl Group {
+    /// The worst result.
+    pub fn result(&self) -> Verdict {
+        self.results.first().map_or(Verdict::Passed, |worst| worst.item.result)
+    }
+
+    /// How many runs have the check.
+    pub fn run_count(&self) -> usize {
+        self.results.iter().map(|one| one.runs.len()).sum()
+    }
+
+    /// Whether it passed everywhere and said nothing, so that its name is enough.
+    pub fn is_quiet(&self) -> bool {
+        self.result() == Verdict::Passed && self.summaries.is_empty() && self.findings.is_empty()
+    }
+
+    /// Counts the distinct findings, such as "1 error and 2 warnings". Empty without any. It has no free text.
+    pub fn tally(&self) -> String {
+        let counted = Level::ALL.into_iter().filter_map(|level| {
+            let number = self.findings.iter().filter(|one| one.item.level == level).count();
+            (number > 0).then(|| text::count(number, level.words()))
+        });
+        let more = (self.more > 0).then(|| format!("{} more", self.more));
+        text::listed(&Vec::from_iter(counted.chain(more)), "and")
+    }
+}
+
+/// Groups the checks of runs, which the result names by their position. The worst come first, and quiet ones last.
+pub fn group<'a>(runs: impl IntoIterator<Item = &'a [Check]>) -> Vec<Group> {
+    let mut by_check: BTreeMap<_, Vec<(usize, &Check)>> = BTreeMap::new();
+    for (run, checks) in runs.into_iter().enumerate() {
+        for check in checks {
+            by_check.entry((check.source, &check.name, &check.when)).or_default().push((run, check));
+        }
+    }
+    let groups = by_check.into_iter().map(|((source, name, when), mut checks)| {
+        checks.sort_by_key(|(_, check)| check.result);
+        let statuses = checks
+            .iter()
+            .map(|(run, check)| (*run, Status { result: check.result, enforcement: check.enforcement }));
+        let summaries = checks.iter().map(|(run, check)| (*run, check.report.summary.clone()));
+        let findings = checks
+            .iter()
+            .flat_map(|(run, check)| check.report.findings.iter().map(|finding| (*run, finding.clone())));
+        let mut findings = shared(findings);
+        findings.sort_by(|a, b| {
+            (a.item.level, a.runs.len(), &a.item).cmp(&(b.item.level, b.runs.len(), &b.item))
+        });
+        Group {
+            source,
+            name: name.clone(),
+            when: when.clone(),
+            results: shared(statuses),
+            summaries: shared(summaries.filter(|(_, summary)| !summary.is_empty())),
+            findings,
+            more: checks.iter().map(|(_, check)| check.report.more).max().unwrap_or_default(),
+        }
+    });
+    let mut groups = Vec::from_iter(groups);
+    groups.sort_by_key(|group| (group.result(), group.is_quiet()));
+    groups
+}
+
+/// Merges equal items, in the order of their first appearance.
+fn shared<T: Ord>(items: impl Iterator<Item = (usize, T)>) -> Vec<Shared<T>> {
+    let mut seen: BTreeMap<T, (usize, Vec<usize>)> = BTreeMap::new();
+    for (position, (run, item)) in items.enumerate() {
+        seen.entry(item).or_insert((position, Vec::new())).1.push(run);
+    }
+    let mut seen = Vec::from_iter(seen);
+    seen.sort_by_key(|(_, (position, _))| *position);
+    let merged = seen.into_iter().map(|(item, (_, mut runs))| {
+        runs.sort_unstable();
+        runs.dedup();
+        Shared { item, runs }
+    });
+    merged.collect()
+}
