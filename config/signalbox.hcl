@@ -273,7 +273,7 @@ workspace "network-prod" {
   #    plan            = true
   #    drafts          = false
   #    forks           = "approve" # or "skip"
-  #    comment         = true
+  #    comment         = true  # or "values", to show masked values and errors in a private repository
   #    apply           = "off" # or "after_merge", for `signalbox apply` in a comment
   #    cancel_outdated = true
   #    refresh         = true # or "minimal", to read only what would change, or false

@@ -44,8 +44,8 @@ pub struct PullRequestConfig {
     pub untrusted_authors: Vec<String>,
     /// Patterns of source branches whose pull requests are treated like those of forks.
     pub untrusted_branches: Vec<String>,
-    /// Whether the workspace appears in the comment.
-    pub comment: bool,
+    /// What the comment shows of the workspace.
+    pub comment: Commenting,
     /// Whether users can plan by comment, and confirm plans by comment after the merge.
     pub takes_commands: bool,
     /// Whether a new commit cancels the plan of the previous one.
@@ -63,11 +63,37 @@ impl Default for PullRequestConfig {
             approve_forks: true,
             untrusted_authors: Vec::new(),
             untrusted_branches: Vec::new(),
-            comment: true,
+            comment: Commenting::Addresses,
             takes_commands: false,
             cancel_outdated: true,
             refresh: Refresh::Full,
             environment: None,
+        }
+    }
+}
+
+/// What a pull request's comment shows of a workspace.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Commenting {
+    /// Nothing.
+    Off,
+    /// Addresses, actions and the names of attributes and checks.
+    Addresses,
+    /// Also masked values and messages, unless the repository is public.
+    Values,
+}
+
+impl Commenting {
+    /// Whether the workspace appears in the comment.
+    pub fn is_on(self) -> bool {
+        self != Self::Off
+    }
+
+    /// The value of `comment`.
+    pub fn setting(self) -> serde_json::Value {
+        match self {
+            Self::Values => "values".into(),
+            Self::Off | Self::Addresses => self.is_on().into(),
         }
     }
 }

@@ -15,6 +15,8 @@ use crate::workspace::Workspace;
 
 /// Longer lists and maps get one line per entry.
 const WIDTH: usize = 80;
+/// A repository can have more readers than its workspaces, so the file says who sees the values.
+const VALUES_IN_COMMENTS: &str = "# Everyone who can read the repository sees the masked values. A public one gets none.\ncomment = \"values\"";
 /// Words in the name of a value that must be masked.
 const SECRET_WORDS: &str = "secret password passwd passphrase token credentials apikey conn";
 
@@ -156,15 +158,14 @@ impl Proposal {
         let paths = list(&paths.collect::<Vec<_>>());
         let paths = paths.map(|paths| format!("\npaths = {paths}")).unwrap_or_default();
         let push = format!("push{} = true{paths}", if paths.is_empty() { "" } else { " " });
-        let comment = if forge.is_some() { "" } else { "# " };
-        let pull_requests = match (&self.atlantis_file, forge) {
-            (Some(_), _) => r#"pull_requests { apply = "after_merge" }"#,
-            (None, Some(_)) => {
-                r#"pull_requests {} # `apply = "after_merge"` here lets users apply by comment"#
-            }
-            (None, None) => "pull_requests {}",
+        let commands = match self.atlantis_file {
+            Some(_) => r#"apply   = "after_merge""#,
+            None => r#"# apply = "after_merge" # lets users apply by comment"#,
         };
-        (!workspace.is_manual).then(|| block("vcs", &format!("{push}\n{comment}{pull_requests}")))
+        let pull_requests = block("pull_requests", &format!("{VALUES_IN_COMMENTS}\n{commands}"));
+        let start = if forge.is_some() { "" } else { "# " };
+        let pull_requests = String::from_iter(pull_requests.lines().map(|line| format!("\n{start}{line}")));
+        (!workspace.is_manual).then(|| block("vcs", &format!("{push}{pull_requests}")))
     }
 }
 

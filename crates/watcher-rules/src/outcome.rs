@@ -27,6 +27,7 @@ impl Followed {
     pub fn queued(run: RunId) -> Self {
         Self {
             run,
+            change: None,
             outcome: Outcome::new(Pending, "Queued"),
             without_match: None,
             ended: false,
@@ -47,6 +48,7 @@ impl Followed {
 
     /// Updates the status from `run`, which is `None` if the run has been deleted.
     pub fn update(&mut self, run: Option<&Run>, readiness: Option<&Readiness>) {
+        self.change = run.and_then(|run| run.options.change);
         self.ended = run.is_none_or(|run| run.state.is_final());
         self.outcome = run.map_or_else(
             || Outcome::new(Canceled, "The run has been deleted"),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use jiff::Timestamp;
-use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::id::{ChangeId, RunId, WorkspaceId};
 use lifecycle::refresh::{Refresh, as_unrefreshed};
 use serde::{Deserialize, Serialize};
 use store::{Digest, PullRequestLink, Tracked};
@@ -18,6 +18,9 @@ use crate::wait::{Decision, Wait};
 pub struct Followed {
     /// The run.
     pub run: RunId,
+    /// Its change, once the run has been read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<ChangeId>,
     /// The status.
     pub outcome: Outcome,
     /// Its description without the remark that the plan matches the reviewed one, if it has that remark.

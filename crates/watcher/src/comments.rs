@@ -64,12 +64,12 @@ pub(crate) fn shown<'a>(repository: &Repository, record: &'a PullRequest) -> (En
 
 /// Whether a pull request without a comment needs one for its notes about root modules.
 pub(crate) fn shows_notes(repository: &Repository, record: &PullRequest) -> bool {
-    record.roots.has_notes() && repository.pull_request_settings().any(|config| config.comment)
+    record.roots.has_notes() && repository.pull_request_settings().any(|config| config.comment.is_on())
 }
 
 /// `None` if the workspace does not plan the repository's pull requests.
 fn allows_comment(repository: &Repository, id: WorkspaceId) -> Option<bool> {
-    repository.planning_workspace(id).map(|(_, config)| config.comment)
+    repository.planning_workspace(id).map(|(_, config)| config.comment.is_on())
 }
 
 impl Comments {

@@ -69,7 +69,7 @@ fn vcs(
             ),
             setting("pull_requests.untrusted_authors", of.untrusted_authors.join(", ")),
             setting("pull_requests.untrusted_branches", of.untrusted_branches.join(", ")),
-            setting("pull_requests.comment", of.comment),
+            setting("pull_requests.comment", of.comment.setting()),
             setting("pull_requests.apply", if of.takes_commands { "after_merge" } else { "" }),
             setting("pull_requests.cancel_outdated", of.cancel_outdated),
             setting(

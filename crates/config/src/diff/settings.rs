@@ -186,7 +186,7 @@ impl Block {
         self.show("vcs.pull_requests.forks", if *approve_forks { "approve" } else { "skip" });
         self.show("vcs.pull_requests.untrusted_authors", untrusted_authors);
         self.show("vcs.pull_requests.untrusted_branches", untrusted_branches);
-        self.show("vcs.pull_requests.comment", comment);
+        self.show("vcs.pull_requests.comment", comment.setting());
         self.show("vcs.pull_requests.apply", takes_commands.then_some("after_merge"));
         self.show("vcs.pull_requests.cancel_outdated", cancel_outdated);
         self.show("vcs.pull_requests.refresh", (!refresh.is_full()).then(|| refresh.setting()));

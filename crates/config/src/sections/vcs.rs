@@ -11,7 +11,7 @@ use super::discover::is_commit;
 use super::labels::single_block;
 use super::settings::environment;
 use super::vcs_layers::Layers;
-use crate::automation::{PullRequestConfig, VcsConfig};
+use crate::automation::{Commenting, PullRequestConfig, VcsConfig};
 use crate::context::{Context, Issue, Span};
 use crate::decode::{Decode, OneOrMore, mismatch};
 use crate::diagnostic::Code;
@@ -121,7 +121,7 @@ fn pull_requests(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<PullR
         untrusted_authors: untrusted(fields, "untrusted_authors", context),
         untrusted_branches: untrusted(fields, "untrusted_branches", context),
         comment,
-        takes_commands: takes_commands(fields, comment, context),
+        takes_commands: takes_commands(fields, comment.is_on(), context),
         cancel_outdated: fields.optional("cancel_outdated", context).unwrap_or(default.cancel_outdated),
         refresh: fields.optional("refresh", context).unwrap_or(default.refresh),
         environment: has_environment.then(|| environment(fields, context)),
@@ -155,20 +155,35 @@ fn untrusted(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Vec<
     patterns
 }
 
+/// Reads `true`, `false` or one word. The choices are in that order.
+fn bool_or_word<T>(
+    node: &Node,
+    name: &str,
+    word: &str,
+    choices: [T; 3],
+    context: &mut Context<'_>,
+) -> Option<T> {
+    let text = match &node.value {
+        Value::Bool(value) => value.to_string(),
+        // A conditional with the word in one branch converts the other to a string.
+        Value::String(text) => text.clone(),
+        _ => String::new(),
+    };
+    match ["true", "false", word].into_iter().zip(choices).find(|(spelling, _)| *spelling == text) {
+        Some((_, choice)) => Some(choice),
+        None => mismatch(node, name, &format!("true, false or \"{word}\""), context),
+    }
+}
+
 impl Decode for Refresh {
     fn decode(node: &Node, name: &str, context: &mut Context<'_>) -> Option<Self> {
-        let word = match &node.value {
-            Value::Bool(value) => value.to_string(),
-            // A conditional with "minimal" in one branch converts the other to a string.
-            Value::String(text) => text.clone(),
-            _ => String::new(),
-        };
-        match word.as_str() {
-            "true" => Some(Self::Full),
-            "minimal" => Some(Self::Minimal),
-            "false" => Some(Self::Skipped),
-            _ => mismatch(node, name, "true, false or \"minimal\"", context),
-        }
+        bool_or_word(node, name, "minimal", [Self::Full, Self::Skipped, Self::Minimal], context)
+    }
+}
+
+impl Decode for Commenting {
+    fn decode(node: &Node, name: &str, context: &mut Context<'_>) -> Option<Self> {
+        bool_or_word(node, name, "values", [Self::Addresses, Self::Off, Self::Values], context)
     }
 }
 

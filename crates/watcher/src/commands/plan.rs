@@ -50,7 +50,7 @@ impl Order<'_> {
                 let mut all = all.filter(|(watch, _)| {
                     !is_deleted(&watch.workspace) || self.record.roots.has_root(&watch.name)
                 });
-                let found = all.find(|(watch, config)| config.comment && watch.name == *name);
+                let found = all.find(|(watch, config)| config.comment.is_on() && watch.name == *name);
                 found.map(|(watch, _)| (watch.workspace, name.as_str())).ok_or_else(|| {
                     Refused::UnknownWorkspace(
                         name.clone(),
