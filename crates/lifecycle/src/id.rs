@@ -96,6 +96,8 @@ kinds! {
     TaskStage TaskStageId "ts-" "task stage";
     /// A run task result.
     TaskResult TaskResultId "taskrs-" "task result";
+    /// How the hooks of a stage ended.
+    HookResults HookResultsId "hookrs-" "hook results";
     /// A key for signing tokens.
     SigningKey SigningKeyId "sigkey-" "signing key";
     /// The key of the digests of plans' settings.

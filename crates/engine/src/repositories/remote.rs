@@ -84,6 +84,7 @@ impl Link {
             repository_url: self.connection.site.repository_url(&self.identifier),
             commit_url: page(format!("commit/{sha}")),
             compare_url: since.map(|since| page(format!("compare/{since}...{sha}"))),
+            files_url: Some(self.connection.site.files_url(&self.identifier, sha)),
         }
     }
 

@@ -101,6 +101,7 @@ async fn create_stage(
             status: TaskStatus::Pending,
             message: String::new(),
             details: None,
+            outcomes: None,
             attempts: 0,
             asked_at: None,
             heard_at: None,

@@ -88,6 +88,7 @@ mod tests {
             status,
             message: String::new(),
             details: None,
+            outcomes: None,
             attempts: 0,
             asked_at: None,
             heard_at: None,

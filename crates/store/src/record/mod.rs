@@ -7,6 +7,7 @@ mod change;
 mod comment;
 mod configuration;
 mod declared;
+mod hook_results;
 mod inventory;
 mod journal;
 pub(crate) mod lock;
@@ -56,6 +57,7 @@ pub use configuration::{
     NewConfigurationVersion, Verdict,
 };
 pub use declared::{Declared, FileInventory, Labels};
+pub use hook_results::HookResults;
 pub use inventory::{Inventory, InventorySources};
 pub use journal::{Actor, JournalEntry};
 pub use lifecycle::integration::{Destination, TaskTerms};

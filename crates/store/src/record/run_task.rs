@@ -121,6 +121,9 @@ pub struct TaskResult {
     pub message: String,
     /// A URL with more details.
     pub details: Option<String>,
+    /// The blob with the findings from the service's outcomes, masked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outcomes: Option<Digest>,
     /// The number of failed requests.
     pub attempts: u32,
     /// When the service accepted the request.

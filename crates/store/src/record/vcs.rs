@@ -108,6 +108,9 @@ pub struct ForgeLinks {
     pub commit_url: String,
     /// The page with the changes that the run covers.
     pub compare_url: Option<String>,
+    /// What precedes the path of a file in the URL of its page at the commit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub files_url: Option<String>,
 }
 
 /// How the plan after a merge compares with the pull request's plan.

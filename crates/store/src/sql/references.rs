@@ -14,9 +14,9 @@ use super::table::Table;
 use crate::db::{Db, Row, Statement};
 use crate::digest::digests_in;
 use crate::record::{
-    AgentPool, Comment, DeletedPlanExport, FileInventory, Lock, Membership, Module, ModuleVersion,
-    Notification, OAuthClient, ObjectData, Organization, Policy, PolicySet, PolicySetVersion, Project,
-    ReservedTagKey, RunTask, RunTrigger, Settings, SignIn, SigningKey, SshKey, StampKey, TaskResult,
+    AgentPool, Comment, DeletedPlanExport, FileInventory, HookResults, Lock, Membership, Module,
+    ModuleVersion, Notification, OAuthClient, ObjectData, Organization, Policy, PolicySet, PolicySetVersion,
+    Project, ReservedTagKey, RunTask, RunTrigger, Settings, SignIn, SigningKey, SshKey, StampKey, TaskResult,
     TaskStageRecord, Team, TeamAccess, TeamProjectAccess, Token, Variable, VariableSet, VariableValue,
     WorkspaceTask,
 };
@@ -215,6 +215,8 @@ impl References {
         self.of_kind(row, "secret", |to: Notification| [Some(to.url), to.token])?;
         self.of_kind(row, "secret", |task: RunTask| [Some(task.url), task.hmac_key])?;
         self.of_kind(row, "secret", |task: TaskResult| [Some(task.url), task.hmac_key, Some(task.token)])?;
+        self.of_kind(row, "outcomes", |task: TaskResult| [task.outcomes])?;
+        self.of_kind(row, "hook reports", |hooks: HookResults| [Some(hooks.checks)])?;
         self.of_kind(row, "private key", |key: SshKey| [Some(key.value)])?;
         self.of_kind(row, "private key", |key: SigningKey| [Some(key.key)])?;
         self.of_kind(row, "secret", |key: StampKey| [Some(key.key)])?;

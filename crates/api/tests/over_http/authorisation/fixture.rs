@@ -345,6 +345,7 @@ async fn seed_run_task(
         status: store::TaskStatus::Pending,
         message: String::new(),
         details: None,
+        outcomes: None,
         attempts: 0,
         asked_at: Some(now),
         heard_at: Some(now),
