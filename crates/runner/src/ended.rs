@@ -86,6 +86,19 @@ impl Ended {
         }
     }
 
+    /// The result of a plan that Terraform completed, even if an `after_plan` hook has rejected it. A reviewer needs to see what
+    /// a scanner objects to.
+    pub fn with_plan(&self) -> Option<&ExecutionResult> {
+        self.result().filter(|result| match &result.outcome {
+            Outcome::Succeeded => true,
+            Outcome::Failed { step, .. } => {
+                let code = result.step(step).and_then(executor::StepResult::exit_code);
+                steps::is_hook(step, HookPoint::AfterPlan) && code.is_some_and(|code| code != 0)
+            }
+            Outcome::Interrupted => false,
+        })
+    }
+
     /// The first `after_apply` hook that did not succeed, if the apply did.
     pub fn failed_after_apply(&self) -> Option<&str> {
         match self {
