@@ -5,9 +5,8 @@ use futures::future::try_join;
 use lifecycle::baseline::PolicySets;
 use lifecycle::{Event, Execution, PlanOutcome, Stage, StageError};
 use review::Summary;
-use runner::run_files::open_optional;
 use runner::steps::{FETCH, INSPECT_UNIT, INSTALL, PLAN, PREPARE_UNIT};
-use runner::{Ended, Log, RunDir};
+use runner::{Ended, RunDir};
 use store::{Run, RunUpdate};
 
 use super::conclusion::{Conclusion, detailed_reason, reason};
@@ -18,7 +17,7 @@ use super::reviewed;
 use super::{ancestry, basis, changed_versions, inputs, provenance, stale_states, state_encryption, verify};
 use crate::consent::of_plan::approvals_of;
 use crate::context::Context;
-use crate::logs::secrets;
+use crate::logs::{log, secrets};
 use crate::run_data::shared_files;
 
 /// Stores the fetched configuration, and either continues or fails the plan.
@@ -39,7 +38,7 @@ pub(super) async fn conclude_fetch(
         let update = RunUpdate { configuration_version, ..RunUpdate::default() };
         return Ok(Conclusion { event: Event::Fetched, why: None, update });
     }
-    let why = setup_error(ended, &run_dir).or_else(|| reason(ended, run));
+    let why = Box::pin(setup_error(context, run, ended)).await.or_else(|| reason(ended, run));
     let update = RunUpdate { configuration_version, error: why.clone(), ..RunUpdate::default() };
     let policies = false;
     Ok(Conclusion { event: Event::PlanEnded { outcome: PlanOutcome::Failed, policies }, why, update })
@@ -67,7 +66,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         // Its preview fails if it has no effect.
         (Some(_), Some(_)) if run.options.state_edit.is_some() => (PlanOutcome::Changes, None),
         (Some(result), Some(plan)) => outcome(result, &plan.file),
-        _ => match setup_error(ended, &run_dir) {
+        _ => match Box::pin(setup_error(context, run, ended)).await {
             Some(refusal) => (PlanOutcome::Failed, Some(refusal)),
             None => (PlanOutcome::Failed, detailed_reason(ended, context, run).await),
         },
@@ -136,17 +135,15 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     Ok(Conclusion { event: Event::PlanEnded { outcome, policies }, why, update })
 }
 
-/// Reads a failed setup step's error message from the end of the log. It is only displayed: the exit status decides the
+/// Reads a failed setup step's error message from the end of the masked log. It is only displayed: the exit status decides the
 /// outcome.
-fn setup_error(ended: &Ended, run_dir: &RunDir) -> Option<String> {
+async fn setup_error(context: &Context, run: &Run, ended: &Ended) -> Option<String> {
     let steps = [FETCH, INSTALL, PREPARE_UNIT, INSPECT_UNIT, runner::steps::ASSUME_ROLE];
     let prefixes = [source_fetch::ERROR_PREFIX, toolchain::INSTALL_ERROR_PREFIX, runner::terragrunt::REFUSAL];
     match ended {
         Ended::Finished(result) if matches!(&result.outcome, Outcome::Failed { step, .. } if steps.contains(&step.as_str())) =>
         {
-            let log = Log::from(open_optional(&run_dir.log(Stage::Plan)).ok()??);
-            let tail = log.read(log.len(true).ok()?.saturating_sub(4096), 4096).ok()?;
-            let tail = String::from_utf8_lossy(&tail);
+            let tail = log::tail(context, run, Stage::Plan).await.ok()?;
             let words =
                 tail.lines().rev().find(|line| prefixes.iter().any(|refusal| line.starts_with(refusal)))?;
             Some(words.to_owned())
