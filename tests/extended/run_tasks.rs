@@ -11,7 +11,7 @@ use crate::support::{
 const KEY: &str = "between-us";
 
 /// Attaches a mandatory run task to `net`, and returns a channel of its requests.
-async fn task(world: &World, name: &str, stages: &[&str]) -> mpsc::Receiver<(Value, String)> {
+pub async fn task(world: &World, name: &str, stages: &[&str]) -> mpsc::Receiver<(Value, String)> {
     let (url, received) = receiver(&[200]);
     let task = json!({ "name": name, "url": url, "category": "task", "hmac-key": KEY });
     let task = world.create("organizations/acme/tasks", task).await;

@@ -79,6 +79,9 @@ pub struct RunEvent {
     pub destroys: bool,
     /// The next step and the warnings, if the run needs attention.
     pub notes: Vec<String>,
+    /// The [excerpt](crate::excerpt()) of its masked error, if the run has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
 }
 
 pub(crate) const VIEW_CHANGE: &str = "View the change";
@@ -91,6 +94,7 @@ impl RunEvent {
         let lines = [&self.subject, &self.origin].into_iter().chain(&plan).chain(&self.notes);
         let message = lines
             .fold(Message::headed(&self.title, place), |message, line| message.text(line))
+            .quote(self.error.as_deref().unwrap_or_default())
             .button(&self.run.to_string(), &self.url);
         match &self.change {
             Some(change) => message.button(VIEW_CHANGE, &change.url),
@@ -130,7 +134,16 @@ pub(crate) mod tests {
             plan: Some("1 to add".to_owned()),
             destroys: false,
             notes: vec!["Waiting for confirmation.".to_owned()],
+            error: None,
         }
+    }
+
+    #[test]
+    fn event_of_an_earlier_release_has_no_error() {
+        let mut stored =
+            serde_json::json!(RunEvent { error: Some("x".to_owned()), ..event(RunTrigger::Errored, 1, 0) });
+        stored.as_object_mut().unwrap().remove("error").unwrap();
+        assert_eq!(serde_json::from_value::<RunEvent>(stored).unwrap(), event(RunTrigger::Errored, 1, 0));
     }
 
     #[test]

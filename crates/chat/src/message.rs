@@ -3,7 +3,7 @@
 // Together, these keep a Slack section under 3,000 characters and a Teams card under 28 KB, also after escaping.
 const MAX_SPAN_BYTES: usize = 500;
 const MAX_TEXT_BYTES: usize = 3000;
-const MAX_LINES: usize = 24;
+const MAX_LINES: usize = 32;
 
 /// A message of bounded size. Text that does not fit is cut off.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,6 +20,8 @@ pub(crate) enum Span {
     Text(String),
     Bold(String),
     Link(Link),
+    /// A whole line of a program's output.
+    Quote(String),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,7 +38,10 @@ impl Span {
 
     fn text_mut(&mut self) -> &mut String {
         match self {
-            Self::Text(text) | Self::Bold(text) | Self::Link(Link { label: text, .. }) => text,
+            Self::Text(text)
+            | Self::Bold(text)
+            | Self::Quote(text)
+            | Self::Link(Link { label: text, .. }) => text,
         }
     }
 }
@@ -63,6 +68,11 @@ impl Message {
     /// Adds each line of `text`.
     pub(crate) fn text(self, text: &str) -> Self {
         text.lines().fold(self, |message, line| message.line([Span::Text(line.to_owned())]))
+    }
+
+    /// Adds each line of a program's output, to be shown exactly as it is.
+    pub(crate) fn quote(self, output: &str) -> Self {
+        output.lines().fold(self, |message, line| message.line([Span::Quote(line.to_owned())]))
     }
 
     pub(crate) fn line(mut self, spans: impl IntoIterator<Item = Span>) -> Self {

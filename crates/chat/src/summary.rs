@@ -3,10 +3,14 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use crate::event::{RunEvent, VIEW_CHANGE};
+use crate::excerpt::Size;
 use crate::message::{Message, Span};
 
 const MAX_LISTED: usize = 10;
 const MAX_NOTES: usize = 5;
+const MAX_ERRORS: usize = 3;
+/// How many workspaces are named above an error.
+const MAX_NAMED: usize = 3;
 
 /// Combines equal events of one change, oldest first. A run counts once, even if several notifications report it. Returns
 /// `None` if there is no event.
@@ -50,10 +54,31 @@ pub fn combined(events: &[&RunEvent]) -> Option<Message> {
         let share = if count == runs.len() { String::new() } else { format!("{count} of {}: ", runs.len()) };
         message = message.text(&format!("{share}{note}"));
     }
+    message = with_errors(message, &runs);
     Some(match &first.change {
         Some(change) => message.button(VIEW_CHANGE, &change.url),
         None => message,
     })
+}
+
+/// Adds each distinct error once, the most frequent first.
+fn with_errors(mut message: Message, runs: &[&RunEvent]) -> Message {
+    let errors = tally(runs.iter().flat_map(|event| &event.error));
+    let size = if errors.len() == 1 { Size::FULL } else { Size::BRIEF };
+    for (error, count) in errors.iter().take(MAX_ERRORS) {
+        let failed = runs.iter().filter(|event| event.error.as_ref() == Some(error));
+        let names = Vec::from_iter(failed.take(MAX_NAMED).map(|event| event.workspace.as_str())).join(", ");
+        let place = match count.saturating_sub(MAX_NAMED) {
+            _ if *count == runs.len() => "each".to_owned(),
+            0 => names,
+            more => format!("{names} and {more} more"),
+        };
+        message = message.text(&format!("In {place}:")).quote(&size.cut(error));
+    }
+    match errors.len().saturating_sub(MAX_ERRORS) {
+        0 => message,
+        more => message.text(&format!("and {}", text::count(more, "other error"))),
+    }
 }
 
 /// Counts equal texts, the most frequent first.
@@ -68,7 +93,7 @@ fn tally<'a>(texts: impl Iterator<Item = &'a String>) -> Vec<(&'a String, usize)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::RunTrigger::NeedsAttention;
+    use crate::RunTrigger::{Errored, NeedsAttention};
     use crate::event::tests::event;
 
     fn in_slack(events: &[RunEvent]) -> String {
@@ -115,6 +140,29 @@ mod tests {
                 "<https://s/change|View the change>"
             ]
         );
+    }
+
+    fn failed(run: u8, error: &str) -> RunEvent {
+        RunEvent { error: Some(error.to_owned()), notes: Vec::new(), ..event(Errored, run, 0) }
+    }
+
+    #[test]
+    fn shared_error_is_said_once() {
+        let text = in_slack(&Vec::from_iter((0..200).map(|run| failed(run, "no credentials\nset some"))));
+        assert!(text.contains("\nand 190 more\nIn each:\n```\nno credentials\nset some\n```\n<"), "{text}");
+        assert_eq!(text.matches("no credentials").count(), 1);
+        assert!(in_slack(&[failed(1, "alone")]).contains("\nPlan: 1 to add\n```\nalone\n```\n<"));
+    }
+
+    #[test]
+    fn distinct_errors_name_their_workspaces_and_all_fit() {
+        let mut events = Vec::from_iter((0..8).map(|run| failed(run, "common")));
+        events.extend((8..13).map(|run| failed(run, &format!("rare {run:02}\n{}why", "step\n".repeat(7)))));
+        events.push(RunEvent { error: None, ..failed(13, "") });
+        let text = in_slack(&events);
+        let expected = "\nIn w000, w001, w002 and 5 more:\n```\ncommon\n```\nIn w008:\n```\nrare 08\n…\nstep\nwhy\n```\n\
+            In w009:\n```\nrare 09\n…\nstep\nwhy\n```\nand 3 other errors\n<https://s/change|View the change>";
+        assert!(text.ends_with(expected), "{text}");
     }
 
     #[test]

@@ -28,12 +28,18 @@ pub(crate) fn payload(message: &Message) -> Value {
 
 fn run(span: &Span) -> Value {
     match span {
-        Span::Text(text) => json!({ "type": "TextRun", "text": text }),
+        Span::Text(text) => json!({ "type": "TextRun", "text": literal(text) }),
+        Span::Quote(text) => json!({ "type": "TextRun", "text": literal(text), "fontType": "monospace" }),
         Span::Bold(text) => json!({ "type": "TextRun", "text": text, "weight": "bolder" }),
         Span::Link(link) => {
             json!({ "type": "TextRun", "text": link.label, "color": "accent", "selectAction": action(link) })
         }
     }
+}
+
+/// A card replaces `{{DATE(…)}}` and `{{TIME(…)}}`, unless a space follows the braces.
+fn literal(text: &str) -> String {
+    text.replace("{{DATE(", "{{ DATE(").replace("{{TIME(", "{{ TIME(")
 }
 
 fn action(Link { label, url }: &Link) -> Value {
@@ -58,8 +64,15 @@ mod tests {
     }
 
     #[test]
+    fn quote_calls_no_function() {
+        let sent = payload(&Message::plain("").quote("**a** {{DATE(2017-02-14T06:00:00Z)}}"));
+        let run = json!({ "type": "TextRun", "text": "**a** {{ DATE(2017-02-14T06:00:00Z)}}", "fontType": "monospace" });
+        assert_eq!(sent["attachments"][0]["content"]["body"][0]["inlines"], json!([run]));
+    }
+
+    #[test]
     fn card_fits_even_if_teams_escapes_every_character() {
-        let sent = payload(&Message::plain(&("<".repeat(125) + "\n").repeat(1000))).to_string();
+        let sent = payload(&Message::plain("").quote(&("<".repeat(94) + "\n").repeat(1000))).to_string();
         assert!(sent.replace('<', "\\u003c").len() < 24_000, "{}", sent.len());
     }
 }

@@ -10,6 +10,7 @@ use store::{Delivery, Destination, JournalEntry, Notification, Object, ObjectFil
 use webhooks::{DeliveryResult, NOTIFICATION_SIGNATURE};
 
 use crate::context::Context;
+use crate::logs::secrets;
 
 /// Maps a journal entry to a notification trigger and title.
 fn trigger_for(entry: &JournalEntry, facts: Facts) -> Option<(RunTrigger, &'static str)> {
@@ -79,6 +80,10 @@ async fn deliveries(
         Some(id) => context.store.configuration_version(id).await?.commit,
         None => None,
     };
+    let has_failed =
+        trigger == RunTrigger::Errored || trigger == RunTrigger::Completed && run.has_failed_hook();
+    let is_for_chat = told.iter().any(|one| Service::of(one.data.destination).is_some());
+    let error = if has_failed && is_for_chat { error_for_chat(context, run).await? } else { None };
     let words = approval_title(&readiness).unwrap_or(words);
     let permitted = |action| context.authorizer().permitted_users(workspace, action);
     let team = Audience { name: "", access: WorkspacePermissionSet::NONE, permitted: &permitted };
@@ -103,6 +108,7 @@ async fn deliveries(
                 workspace,
                 next_step: next_step.as_ref(),
                 unmet: &unmet,
+                error: error.as_deref(),
                 commit_author: commit.as_ref().and_then(|commit| commit.author.as_deref()),
                 organization: &organization,
                 address: context.address(),
@@ -117,6 +123,23 @@ async fn deliveries(
         }
     };
     Ok(told.into_iter().map(message).collect())
+}
+
+/// A run's own secrets may be gone by now, so whatever its error quotes was masked when it was recorded. This also masks
+/// Signalbox's own words, which can contain a setting.
+async fn error_for_chat(context: &Context, run: &Run) -> Result<Option<String>, store::Error> {
+    let Some(error) = &run.error else { return Ok(None) };
+    match secrets::mask_of_run(context, run).await {
+        Ok(mask) => {
+            let masked = secrets::masked(mask.as_ref(), text::without_colours(error)).await?;
+            Ok(Some(chat::excerpt(&masked)))
+        }
+        Err(error) if error.is_transient() => Err(error),
+        Err(error) => {
+            tracing::error!(run = %run.id, %error, "can't read the run's secrets, so chat messages lack its error");
+            Ok(None)
+        }
+    }
 }
 
 /// The title of a run that waits for approvals.
@@ -154,6 +177,8 @@ struct RunDetails<'a> {
     next_step: Option<&'a NextStep>,
     /// The state of each approval rule that is not met.
     unmet: &'a [String],
+    /// Masked, and only for chat messages.
+    error: Option<&'a str>,
     commit_author: Option<&'a str>,
     organization: &'a str,
     /// The daemon's base URL, without a trailing slash.
@@ -185,6 +210,7 @@ impl RunDetails<'_> {
             plan: plan.map(|plan| plan.in_one_line()),
             destroys: plan.is_some_and(|plan| plan.destructions > 0),
             notes: notes.collect(),
+            error: self.error.map(str::to_owned),
         }
     }
 

@@ -1,5 +1,6 @@
 //! Messages to Slack and Microsoft Teams.
 
+mod errors;
 mod stand_in;
 
 use std::collections::HashSet;

@@ -58,6 +58,11 @@ impl Chat {
         self.state.lock().unwrap().next_limit = Some(seconds);
     }
 
+    /// Ends a limit early.
+    pub fn lift_limit(&self) {
+        self.state.lock().unwrap().closed_until = None;
+    }
+
     /// Waits for `count` messages, and checks that there are no others.
     pub async fn shows(&self, count: usize) -> Vec<String> {
         let posted = wait_for("the chat messages", async || {
@@ -81,14 +86,20 @@ fn items(value: &Value) -> impl Iterator<Item = &Value> {
 
 /// docs.slack.dev/reference/block-kit/composition-objects/text-object: 1 to 3,000 characters, in which Slack looks for URLs
 /// and mentions unless `verbatim` is set. api.slack.com/docs/attachments: `&`, `<` and `>` are its control characters.
+/// A `plain_text` object, which takes no markup, is shown as a code block.
 fn slack_text(body: &Value) -> Result<String, &'static str> {
     let mut sections = Vec::new();
     for object in items(&body["blocks"]).map(|block| &block["text"]) {
         let text = object["text"].as_str().unwrap_or_default();
         require((1..=3000).contains(&text.chars().count()), "a section of invalid length")?;
+        if object["type"] == "plain_text" {
+            require(object["emoji"] == false && !text.contains('<'), "a quote would not be shown as it is")?;
+            sections.push(format!("```\n{}\n```", text.replace('`', "'")));
+            continue;
+        }
         require(object["verbatim"] == true, "a user's URL would become a link")?;
         require(text.split('<').skip(1).all(|rest| rest.starts_with("http://127.0.0.1")), "foreign markup")?;
-        sections.push(text);
+        sections.push(text.to_owned());
     }
     require(body["text"] == sections.join("\n"), "the fallback differs")?;
     Ok(sections.join("\n"))

@@ -13,6 +13,7 @@ mod assessments;
 mod attempt;
 mod lost_pushes;
 mod outbox;
+mod outdated;
 mod queues;
 mod request;
 mod triggers;

@@ -18,6 +18,11 @@ impl Queued {
     pub(super) const fn service(&self) -> Option<Service> {
         Service::of(self.notification.data.destination)
     }
+
+    /// Its event, unless the notification has since become a generic one.
+    pub(super) fn chat_event(&self) -> Option<&RunEvent> {
+        self.service().and(self.event.as_ref())
+    }
 }
 
 /// A webhook URL. It is a secret, so it cannot be printed.

@@ -2,20 +2,17 @@
 
 use std::collections::HashSet;
 
-use chat::{RunEvent, RunTrigger, Service};
+use chat::{RunEvent, Service};
 use engine::WatcherPort;
 use jiff::{SignedDuration, Timestamp};
 use store::{Delivery, Notification, Object};
 
-use super::attempt;
 use super::queues::Queued;
+use super::{attempt, outdated};
 
 /// How long a URL rests after an error of the store, and a delivery whose secrets could not be read.
 const STORE_PAUSE: SignedDuration = SignedDuration::from_secs(1);
 const UNREADABLE_PAUSE: SignedDuration = SignedDuration::from_secs(30);
-
-/// An event that is older when it is sent may no longer be true.
-const LATE: SignedDuration = SignedDuration::from_secs(10);
 
 /// One POST, and the deliveries that it serves.
 pub(super) struct Request {
@@ -43,27 +40,21 @@ impl Request {
         Some(Self { notification: first.notification.clone(), body, served })
     }
 
-    /// Ends the deliveries that were held back, and ask a chat channel to attend to a run that has moved on. `None` if all do.
-    async fn without_settled(self, context: &WatcherPort) -> Result<Option<Self>, store::Error> {
-        let now = context.now();
-        let asked = |one: &Queued| {
-            let is_late = |event: &&RunEvent| now.duration_since(event.at) > LATE;
-            let event = one.event.as_ref().filter(|event| event.trigger == RunTrigger::NeedsAttention);
-            event
-                .filter(is_late)
-                .filter(|_| one.service().is_some())
-                .map(|event| (event.run, event.state.clone()))
-        };
-        let ids = Vec::from_iter(self.served.iter().filter_map(|one| Some(asked(one)?.0)));
-        if ids.is_empty() {
+    /// Ends the deliveries whose chat events are outdated. `None` if all are.
+    async fn without_outdated(self, context: &WatcherPort) -> Result<Option<Self>, store::Error> {
+        let events = Vec::from_iter(self.served.iter().filter_map(Queued::chat_event));
+        if events.is_empty() {
             return Ok(Some(self));
         }
-        let runs = context.store().runs_with(&ids).await?;
-        let (settled, rest): (Vec<_>, Vec<_>) = self.served.into_iter().partition(|one| {
-            asked(one).is_some_and(|(id, state)| runs.get(&id).is_none_or(|run| run.state.name() != state))
-        });
-        let ended = settled.into_iter().map(|one| Delivery { due_at: None, ..one.delivery });
-        context.store().record_deliveries(ended.collect()).await?;
+        let mut verdicts = outdated::among(context.store(), &events, context.now()).await?.into_iter();
+        let (ended, rest): (Vec<_>, Vec<_>) = self
+            .served
+            .into_iter()
+            .partition(|one| one.chat_event().is_some() && verdicts.next() == Some(true));
+        if !ended.is_empty() {
+            let ended = ended.into_iter().map(|one| Delivery { due_at: None, ..one.delivery });
+            context.store().record_deliveries(ended.collect()).await?;
+        }
         Ok(Self::of(rest))
     }
 
@@ -109,7 +100,7 @@ pub(super) async fn send_all(context: &WatcherPort, requests: Vec<Request>) -> O
     let mut outcome = Outcome::default();
     for request in requests {
         let sent = async {
-            match request.without_settled(context).await? {
+            match request.without_outdated(context).await? {
                 Some(request) => request.send(context, &mut outcome).await,
                 None => Ok(true),
             }
