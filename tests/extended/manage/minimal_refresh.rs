@@ -3,7 +3,7 @@
 use client::{NewRun, PlanOptions, Refresh, Run, Stage};
 use serde_json::json;
 
-use super::{fails, json_of, ok, piped};
+use super::{each, fails, json_of, ok, piped};
 use crate::page::Visitor;
 use crate::support::agents::{self, Agent, IN_POOL};
 use crate::support::{Setup, World, auto_apply, terraform};
@@ -60,6 +60,16 @@ async fn minimal_refresh_is_labelled_and_kept_by_a_retry() {
     let destroy = newest(&world, "new").await;
     assert_eq!(destroy.modes(), "plan-only, destroy, without refresh");
     assert!(world.log(&destroy, Stage::Plan).await.contains("Not refreshed"));
+}
+
+#[tokio::test]
+async fn only_a_refresh_of_false_excludes_a_minimal_one() {
+    let world = both(Setup::new(), "").start();
+
+    fails(&world, "owner", "run start new -minimal-refresh -refresh=false", 2, "choose one of the two");
+    ok(&world, "run start new -refresh=true -minimal-refresh --plan-only --follow");
+
+    assert_eq!(each(&json_of(&world, "run list new")["runs"], "minimal_refresh"), json!([true]));
 }
 
 #[tokio::test]

@@ -10,6 +10,7 @@ use client::{NewRun, PlanOptions, Refresh, RunSearch};
 use super::super::sort::Sort;
 use super::super::{complete, variable};
 use super::state_filter::StateFilter;
+use crate::failure::Failure;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RunCommand {
@@ -162,7 +163,7 @@ pub(crate) struct StartArgs {
     #[arg(long, conflicts_with_all = ["no_refresh", "refresh_only"])]
     pub(crate) minimal_refresh: bool,
     /// As in terraform: =false skips the refresh
-    #[arg(long, hide = true, value_name = "BOOL", require_equals = true, conflicts_with_all = ["no_refresh", "minimal_refresh"])]
+    #[arg(long, hide = true, value_name = "BOOL", require_equals = true, conflicts_with = "no_refresh")]
     pub(crate) refresh: Option<bool>,
     /// Plan only this resource or module and its dependencies; repeatable
     #[arg(long, value_name = "ADDRESS")]
@@ -196,15 +197,20 @@ pub(crate) struct StartArgs {
 
 impl StartArgs {
     /// Builds the run request. The caller adds the variables.
-    pub(crate) fn new_run(&self) -> NewRun {
-        let refresh = if self.minimal_refresh {
-            Refresh::Minimal
-        } else if self.no_refresh || self.refresh == Some(false) {
-            Refresh::Skipped
-        } else {
-            Refresh::Full
+    pub(crate) fn new_run(&self) -> Result<NewRun, Failure> {
+        // As in Terraform, only the value `false` conflicts, which clap cannot express.
+        let refresh = match (self.minimal_refresh, self.no_refresh || self.refresh == Some(false)) {
+            (true, true) => {
+                return Err(Failure::usage(
+                    "--minimal-refresh reads some resources, and --refresh=false reads none",
+                    "choose one of the two",
+                ));
+            }
+            (true, false) => Refresh::Minimal,
+            (false, true) => Refresh::Skipped,
+            (false, false) => Refresh::Full,
         };
-        NewRun {
+        Ok(NewRun {
             options: PlanOptions {
                 refresh,
                 refresh_only: self.refresh_only,
@@ -219,7 +225,7 @@ impl StartArgs {
             allow_empty_apply: self.allow_empty_apply,
             allow_new_state: self.allow_new_state,
             ..NewRun::default()
-        }
+        })
     }
 }
 

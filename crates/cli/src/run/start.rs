@@ -35,7 +35,7 @@ pub(super) async fn run(args: &StartArgs, context: &Context) -> Result<Exit, Fai
         variables: variables.values,
         command_line_variables: variables.command_line,
         exclude_addrs: args.exclude.clone(),
-        ..args.new_run()
+        ..args.new_run()?
     };
     let name = args.workspace.as_deref().unwrap_or("*");
     let is_many = name.contains(['*', '?']) || !args.tag.is_empty() || args.project.is_some();
