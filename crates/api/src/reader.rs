@@ -59,8 +59,7 @@ impl Reader {
         let from = |(run, workspace): &(Run, Workspace)| {
             let is_small =
                 || serde_json::to_writer(&mut [0; MAX_CACHED_OPTIONS_BYTES][..], &run.options).is_ok();
-            // A team's access to a removed workspace ends with time, and without a write.
-            (!run.state.is_final() && workspace.removed_at.is_none() && is_small())
+            (!run.state.is_final() && workspace.may_be_cached() && is_small())
                 .then_some(Extent::Workspace(run.workspace))
         };
         let (engine, user) = (self.api.engine(), self.user.principal());

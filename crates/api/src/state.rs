@@ -23,6 +23,12 @@ use crate::resource_counts::ResourceCounts;
 use crate::reviews::Reviews;
 use crate::trackers::Trackers;
 
+/// A workspace, and its unfinished runs.
+pub(crate) struct Unfinished {
+    pub(crate) workspace: Workspace,
+    pub(crate) runs: Vec<Run>,
+}
+
 /// State shared by all handlers. Cheap to clone.
 #[derive(Clone)]
 pub struct ApiState(Arc<Inner>);
@@ -42,7 +48,7 @@ struct Inner {
     queue: ReadCache<(), OrgQueue>,
     runs: ReadCache<RunId, (Run, Workspace)>,
     histories: ReadCache<RunId, History>,
-    unfinished: ReadCache<WorkspaceId, (Workspace, Vec<Run>)>,
+    unfinished: ReadCache<WorkspaceId, Unfinished>,
     resource_counts: ResourceCounts,
     rejected_reload: watch::Sender<Option<RejectedReload>>,
 }
@@ -137,7 +143,7 @@ impl ApiState {
     }
 
     /// Workspaces with their unfinished runs.
-    pub(crate) fn unfinished(&self) -> &ReadCache<WorkspaceId, (Workspace, Vec<Run>)> {
+    pub(crate) fn unfinished(&self) -> &ReadCache<WorkspaceId, Unfinished> {
         &self.0.unfinished
     }
 

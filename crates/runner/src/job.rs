@@ -161,6 +161,12 @@ pub struct Plan {
     pub configuration: Configuration,
     /// The run's own arguments for `terraform plan`.
     pub arguments: Vec<String>,
+    /// Whether it plans to destroy everything.
+    #[serde(default)]
+    pub is_destroy: bool,
+    /// Whether the plan is made outside the workspace's queue, and may never be applied.
+    #[serde(default)]
+    pub bypasses_queue: bool,
     /// The refresh that the run asks for.
     #[serde(default)]
     pub refresh: Refresh,

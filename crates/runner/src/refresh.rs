@@ -25,8 +25,7 @@ pub(crate) fn announce(run_dir: &RunDir, plan: &Plan, terraform: &Terraform) -> 
     if plan.refresh == Refresh::Minimal {
         write_private(&run_dir.refresh(), &offered)?;
     }
-    let is_destroy = plan.arguments.iter().any(|argument| argument == "-destroy");
-    let line = plan.refresh.remark(offered.effect(is_destroy));
+    let line = plan.refresh.remark(offered.effect(plan.is_destroy));
     Ok(line.map(|line| format!("{line}\n")).unwrap_or_default())
 }
 

@@ -66,12 +66,13 @@ impl<K: Eq + Hash, V> ReadCache<K, V> {
 
 impl<V> ReadCache<WorkspaceId, V> {
     /// Returns a value for each of the workspaces that `read` has one for, in no particular order. It reads only those that
-    /// were written since the last call, so a value may depend on nothing outside its [`Extent::Workspace`].
+    /// were written since the last call, so a value that `may_be_cached` depends on nothing outside its [`Extent::Workspace`].
     pub async fn of_workspaces<E, F: Future<Output = Result<Vec<(WorkspaceId, V)>, E>>>(
         &self,
         records: &Records,
         workspaces: &[WorkspaceId],
         read: impl Fn(Vec<WorkspaceId>) -> F,
+        may_be_cached: impl Fn(&V) -> bool,
     ) -> Result<Vec<(WorkspaceId, Arc<V>)>, E> {
         let at = records.revision();
         let is_current = |known: &CacheEntry<V>| records.is_unchanged(known.from, known.at);
@@ -89,8 +90,10 @@ impl<V> ReadCache<WorkspaceId, V> {
         for batch in unknown.chunks(BATCH) {
             for (id, value) in read(batch.to_vec()).await? {
                 let value = Arc::new(value);
-                let entry = CacheEntry { value: Arc::clone(&value), from: Extent::Workspace(id), at };
-                self.entries().insert(id, entry);
+                if may_be_cached(&value) {
+                    let entry = CacheEntry { value: Arc::clone(&value), from: Extent::Workspace(id), at };
+                    self.entries().insert(id, entry);
+                }
                 found.push((id, value));
             }
         }
@@ -103,7 +106,7 @@ mod tests {
     use std::future::ready;
 
     use super::*;
-    use crate::{Lock, NewWorkspace, Store};
+    use crate::{Lock, NewWorkspace, Store, Workspace};
 
     async fn write(store: &Store) {
         store.create_workspace(NewWorkspace::named("any", jiff::Timestamp::UNIX_EPOCH)).await.unwrap();
@@ -147,7 +150,7 @@ mod tests {
         let get = async |round: u32| {
             let read = |ids: Vec<_>| ready(Ok::<_, ()>(ids.into_iter().map(|id| (id, round)).collect()));
             let found = HashMap::<_, _>::from_iter(
-                known.of_workspaces(&store, &[locked, other], read).await.unwrap(),
+                known.of_workspaces(&store, &[locked, other], read, |_| true).await.unwrap(),
             );
             [*found[&locked], *found[&other]]
         };
@@ -162,5 +165,23 @@ mod tests {
         assert_eq!(get(4).await, [3, 1]);
         write(&store).await;
         assert_eq!(get(5).await, [5, 5]);
+    }
+
+    #[tokio::test]
+    async fn removed_workspace_is_read_again_without_a_write() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).await.unwrap();
+        let now = jiff::Timestamp::UNIX_EPOCH;
+        let live = store.create_workspace(NewWorkspace::named("any", now)).await.unwrap();
+        let removed = Workspace { removed_at: Some(now), ..live.clone() };
+        for (workspace, expected) in [(live, 1), (removed, 2)] {
+            let known = ReadCache::default();
+            let get = async |round: u32| {
+                let read = |_| ready(Ok::<_, ()>(vec![(workspace.id, (workspace.clone(), round))]));
+                let ids = [workspace.id];
+                known.of_workspaces(&store, &ids, read, |(one, _)| one.may_be_cached()).await.unwrap()[0].1.1
+            };
+            assert_eq!([get(1).await, get(2).await], [1, expected]);
+        }
     }
 }

@@ -125,7 +125,8 @@ impl Watcher {
         {
             add(all, run.workspace, Some(Finding::PartlyApplied(run.id)));
         }
-        for (id, current) in self.current_runs.of_workspaces(store, ids, |ids| self.read_current(ids)).await?
+        for (id, current) in
+            self.current_runs.of_workspaces(store, ids, |ids| self.read_current(ids), |_| true).await?
         {
             let facts = all.entry(id).or_default();
             facts.is_busy = current.is_busy;

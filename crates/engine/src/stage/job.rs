@@ -91,6 +91,8 @@ pub(crate) async fn plan(
         setup,
         configuration,
         arguments: plan_arguments(run),
+        is_destroy: run.facts.destroy,
+        bypasses_queue: run.entry().bypasses_queue,
         refresh: run.options.plan.refresh,
         force_unlock: run.options.force_unlock.clone(),
         state_edit: run.options.state_edit.as_deref().cloned(),
@@ -266,15 +268,7 @@ fn ignored_variables(settings: &Settings) -> impl Iterator<Item = String> {
 
 /// The options of `terraform plan` that the run asks for.
 fn plan_arguments(run: &Run) -> Vec<String> {
-    let mut arguments = Vec::new();
-    if run.facts.destroy {
-        arguments.push("-destroy".to_owned());
-    }
-    if run.entry().bypasses_queue {
-        // The plan must not hold the state lock that a concurrent apply needs.
-        arguments.push("-lock=false".to_owned());
-    }
-    arguments.extend(run.options.plan.arguments());
+    let mut arguments = Vec::from_iter(run.options.plan.arguments());
     arguments.extend(run.options.exclude_addrs.iter().map(|address| format!("-exclude={address}")));
     arguments
 }

@@ -69,11 +69,13 @@ impl Flag {
             }
             Kind::Variables | Kind::Upload => "Add the hotfix to the source, or the next apply reverts it.",
             Kind::StatePushed | Kind::StateReplaced | Kind::StateEdited | Kind::PartialChange => {
-                "Make the code match the state, and check the next plan."
+                "Make the code match the state, and check the next plan. Only a run with a full refresh ends this warning."
             }
             Kind::PartialDestroy => "Remove them from the source, or the next apply creates them again.",
             Kind::RoutineVariables => "A run without these variables would revert them.",
-            Kind::IncompleteApply | Kind::Restored => "Import what the state lacks, and check the next plan.",
+            Kind::IncompleteApply | Kind::Restored => {
+                "Import what the state lacks, and check the next plan. Only a run with a full refresh ends this warning."
+            }
         }
     }
 }

@@ -127,7 +127,11 @@ impl Commands<'_> {
         }
         let out = format!("-out={}", run_dir.plan().display());
         let mut plan = self.command(Subcommand::Plan, &["-input=false", "-detailed-exitcode", &out]);
-        plan.arguments.extend(stages.options.plan.iter().cloned().chain(job.arguments.clone()));
+        plan.arguments.extend_from_slice(&stages.options.plan);
+        plan.arguments.extend(job.is_destroy.then(|| "-destroy".to_owned()));
+        // The plan must not hold the state lock that a concurrent apply needs.
+        plan.arguments.extend(job.bypasses_queue.then(|| "-lock=false".to_owned()));
+        plan.arguments.extend_from_slice(&job.arguments);
         plan.arguments
             .extend(refresh::offered(job.refresh, &stages.terraform()).argument().map(str::to_owned));
         if job.generate_configuration {

@@ -129,6 +129,11 @@ impl Workspace {
         self.lock.as_ref().filter(|lock| !(run.options.state_edit.is_some() && lock.by == run.created_by))
     }
 
+    /// Whether this record stays true until the workspace is written. A team's access to a removed workspace ends with time.
+    pub const fn may_be_cached(&self) -> bool {
+        self.removed_at.is_none()
+    }
+
     /// Whether it can be deleted, because no block of the config file defines it.
     pub fn is_deletable(&self) -> bool {
         self.origin == Origin::Api || self.removed_at.is_some()

@@ -20,6 +20,7 @@ use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::{AuthorizedRequest, InOrganization, Plain};
 use crate::reader::Reader;
 use crate::standing::{Detail, Examined};
+use crate::state::Unfinished;
 
 pub(super) const PARAMETERS: [Parameter; 1] =
     [Parameter::new("limit", "The most items in each list, up to 500. The default is 10.")];
@@ -43,7 +44,8 @@ pub(super) async fn show(
         async move { reader.statuses(id).await }
     });
     let unfinished = unfinished(&reader, id).await?;
-    let mut open = Vec::from_iter(unfinished.iter().flat_map(|one| one.1.iter().map(|run| (run, &one.0))));
+    let mut open =
+        Vec::from_iter(unfinished.iter().flat_map(|one| one.runs.iter().map(|run| (run, &one.workspace))));
     open.sort_by_key(|(run, _)| run.seq);
     let mut members = Box::pin(examine(&reader, open)).await?;
     let statuses = statuses.await.map_err(|_| ApiError::internal())??;
@@ -80,34 +82,30 @@ pub(super) async fn show(
 }
 
 /// The organization's readable workspaces that have unfinished runs, with those.
-async fn unfinished(
-    reader: &Reader,
-    organization: OrganizationId,
-) -> Result<Vec<Arc<(Workspace, Vec<Run>)>>> {
+async fn unfinished(reader: &Reader, organization: OrganizationId) -> Result<Vec<Arc<Unfinished>>> {
     let store = reader.api.store();
     let busy = Vec::from_iter(store.queue_stamps().await?.into_keys());
-    let all = reader.api.unfinished().of_workspaces(store, &busy, |ids| read_unfinished(store, ids)).await?;
-    // A team's access to a removed workspace ends with time, and without a write.
-    let removed = all.iter().filter(|(_, one)| one.0.removed_at.is_some()).map(|(id, _)| *id);
-    let removed = reader.visible_of(Vec::from_iter(removed)).await?;
+    let read = |ids| read_unfinished(store, ids);
+    let all = reader
+        .api
+        .unfinished()
+        .of_workspaces(store, &busy, read, |one| one.workspace.may_be_cached())
+        .await?;
     let is_shown = |workspace: &Workspace| {
-        workspace.organization == organization
-            && reader.user.access(workspace).allows(Action::Read)
-            && (workspace.removed_at.is_none() || removed.contains_key(&workspace.id))
+        workspace.organization == organization && reader.user.access(workspace).allows(Action::Read)
     };
-    Ok(all.into_iter().map(|(_, one)| one).filter(|one| is_shown(&one.0)).collect())
+    Ok(all.into_iter().map(|(_, one)| one).filter(|one| is_shown(&one.workspace)).collect())
 }
 
-async fn read_unfinished(
-    store: &Records,
-    ids: Vec<WorkspaceId>,
-) -> Result<Vec<(WorkspaceId, (Workspace, Vec<Run>))>> {
+async fn read_unfinished(store: &Records, ids: Vec<WorkspaceId>) -> Result<Vec<(WorkspaceId, Unfinished)>> {
     let mut runs = HashMap::<_, Vec<_>>::new();
     for run in store.non_final_runs_in(&ids).await? {
         runs.entry(run.workspace).or_insert_with(|| Vec::with_capacity(1)).push(run);
     }
     let workspaces = store.workspaces_with(&ids).await?.into_iter();
-    Ok(workspaces.map(|(id, workspace)| (id, (workspace, runs.remove(&id).unwrap_or_default()))).collect())
+    Ok(workspaces
+        .map(|(id, workspace)| (id, Unfinished { workspace, runs: runs.remove(&id).unwrap_or_default() }))
+        .collect())
 }
 
 /// Describes the first `limit` groups, and counts them all.
