@@ -2,7 +2,7 @@
 //!
 //! These types are stored as JSON, so later releases must be able to read them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -40,6 +40,9 @@ pub struct Basis {
     /// Whether the configuration's own backend stores that state.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_external: bool,
+    /// The names of the workspaces that [may use the same state](crate::shared_state), by the pair of their locations.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub shared_with: BTreeMap<String, String>,
     /// The run's creator both allowed a new state and confirmed the run in advance.
     pub accepts_new_state: bool,
     /// Whether a repository has chosen the directory and the files, and not the config file.
@@ -94,6 +97,8 @@ pub enum Hazard {
     UnrelatedState,
     #[error("the plan started from an older state than the last apply wrote")]
     OlderState,
+    #[error("the plan's state may also be that of another workspace")]
+    SharedState,
 }
 
 /// The effect of an executed apply on the state.
@@ -117,6 +122,9 @@ pub struct Baseline {
     pub has_accepted_plan: bool,
     /// The last known state.
     pub state: StateIdentity,
+    /// The pairs of locations that a user has confirmed to hold [separate states](crate::shared_state).
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub separate_states: BTreeSet<String>,
     /// The runs that had started when the result of the last apply arrived. Their plans cannot reflect it.
     pub outdated_runs: Vec<RunId>,
     /// Which commit was accepted.
@@ -152,11 +160,16 @@ impl Baseline {
         let state = basis.filter(|basis| !basis.accepts_new_state).and_then(|basis| {
             has_changed(Hazard::LocationChanged, basis).or_else(|| self.state_hazard(&basis.state))
         });
-        [source, state].into_iter().flatten()
+        let is_unsettled = |pair| !self.separate_states.contains(pair);
+        let is_shared = basis.is_some_and(|basis| basis.shared_with.keys().any(is_unsettled));
+        [source, state, is_shared.then_some(Hazard::SharedState)].into_iter().flatten()
     }
 
-    /// The old and new values of the settings that cause a hazard.
+    /// The old and new values of the settings that cause a hazard, or the workspaces that do.
     pub fn changes(&self, hazard: Hazard, basis: &Basis) -> Vec<String> {
+        if hazard == Hazard::SharedState {
+            return Vec::from_iter(BTreeSet::from_iter(basis.shared_with.values().cloned()));
+        }
         let described = self.changed(hazard, basis).filter_map(|(old, new)| {
             Some(describe_changes(self.fingerprints.values.get(old), basis.fingerprints.values.get(new)?))
         });
@@ -196,8 +209,13 @@ impl Baseline {
         }
     }
 
-    /// Records a plan of the whole configuration that was applied, or that had no changes.
+    /// Records a plan of the whole configuration that was applied.
     pub fn accept(&mut self, basis: Option<&Basis>) {
+        self.separate_states.extend(basis.iter().flat_map(|basis| basis.shared_with.keys().cloned()));
+        self.adopt(basis);
+    }
+
+    fn adopt(&mut self, basis: Option<&Basis>) {
         self.has_accepted_plan = true;
         let Some(basis) = basis else { return };
         self.fingerprints = basis.fingerprints.or(&self.fingerprints);
@@ -208,13 +226,13 @@ impl Baseline {
     }
 
     /// Like [`Self::accept`], for a plan without changes. No one has confirmed it, so it accepts no source or state that only a
-    /// repository has chosen.
+    /// repository has chosen, and does not show that another workspace's state is separate.
     pub fn accept_empty(&mut self, basis: Option<&Basis>) {
         let is_changed = |hazard| matches!(hazard, Hazard::SourceChanged | Hazard::LocationChanged);
         if !(basis.is_some_and(|basis| basis.is_discovered && !basis.accepts_new_state)
             && self.hazards(basis).any(is_changed))
         {
-            self.accept(basis);
+            self.adopt(basis);
         }
     }
 

@@ -170,6 +170,8 @@ catalog! {
             "Discard the run and restore the state. If it was replaced on purpose, use `signalbox run confirm {run}`.";
         OlderState: "older-state", User, "the state is older than the last apply wrote",
             "Discard the run and restore the newest state. If it was restored on purpose, use `signalbox run confirm {run}`.";
+        SharedState: "shared-state", User, "another workspace may use the same state, under another name",
+            "Discard the run, and give each workspace its own state. If the states are separate, as after copying one, use `signalbox run confirm {run}`.";
         FirstPlan: "first-plan", User, "no plan of the workspace was empty or confirmed yet",
             "Check that the plan matches the existing infrastructure, then use `signalbox run confirm {run}`.";
         UpstreamDoubt: "upstream-not-applied", User, "an upstream workspace rejected this code, or failed on it",

@@ -95,6 +95,7 @@ impl ReasonKind {
             | Self::EmptyState
             | Self::UnrelatedState
             | Self::OlderState
+            | Self::SharedState
             | Self::FirstPlan
             | Self::UpstreamDoubt
             | Self::NewerCommit
@@ -131,6 +132,7 @@ impl Reason {
             Self::Hazard(Hazard::EmptyState, _) => ReasonKind::EmptyState,
             Self::Hazard(Hazard::UnrelatedState, _) => ReasonKind::UnrelatedState,
             Self::Hazard(Hazard::OlderState, _) => ReasonKind::OlderState,
+            Self::Hazard(Hazard::SharedState, _) => ReasonKind::SharedState,
             Self::FirstPlan => ReasonKind::FirstPlan,
             Self::NewExternalState => ReasonKind::NewExternalState,
             Self::NotReviewed => ReasonKind::NotReviewed,

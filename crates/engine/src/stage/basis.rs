@@ -5,6 +5,7 @@ use std::path::Path;
 
 use lifecycle::baseline::{Basis, Fingerprints, Values};
 use lifecycle::{Consent, StageError};
+use runner::RunDir;
 use runner::run_files::{blocking, open_optional};
 use store::{PlanSummary, Run, StateMeta};
 
@@ -12,6 +13,7 @@ use super::job::settings_of;
 use super::verify::identity;
 use crate::context::Context;
 use crate::state::binding::Target;
+use crate::state::shared;
 use crate::state::terraform_workspace::{is_from_source, reused_source};
 use crate::workspaces::fingerprints::{self, Selection};
 
@@ -33,8 +35,8 @@ pub(super) async fn of_plan(
             context.store.state_versions_with(&[id]).await?.remove(&id).map(|state| state.meta)
         }
         _ => {
-            let path = context.runner.run_dir(run.id).plan();
-            blocking(move || state_in_plan(&path)).await?
+            let run_dir = context.runner.run_dir(run.id);
+            blocking(move || prior_state(&run_dir)).await?
         }
     };
     let mut basis = Basis {
@@ -54,6 +56,12 @@ pub(super) async fn of_plan(
         && !run.options.allow_new_state
     {
         basis.respelled.push(location.broad.to_string());
+    }
+    if let Some(Target::Backend(location)) = &target
+        && !run.facts.plan_only
+    {
+        let others = shared::with(&context.store, run.workspace, &baseline, &location.exact, &basis.state);
+        basis.shared_with = Box::pin(others).await?;
     }
     if let Some((digest, values)) = target.map(location) {
         basis.fingerprints.values.insert(digest.clone(), values);
@@ -109,6 +117,13 @@ async fn describe_reused_configuration(
         basis.respelled.clear();
     }
     Ok(())
+}
+
+/// The state that the plan has read; `None` if there was none.
+fn prior_state(run_dir: &RunDir) -> Result<Option<StateMeta>, StageError> {
+    let path = run_dir.prior_state();
+    let pulled = open_optional(&path)?.and_then(|file| StateMeta::read(file, &path).ok());
+    Ok(state_in_plan(&run_dir.plan())?.or(pulled))
 }
 
 /// A plan file is a zip archive that contains its prior state. `None` if there was no state, or OpenTofu encrypted the plan.

@@ -127,7 +127,11 @@ async fn possible_owner(
 }
 
 /// What the users of `reader` may be told about a location's owner.
-async fn name_for(store: &Store, owner: WorkspaceId, reader: &Workspace) -> Result<String, store::Error> {
+pub(super) async fn name_for(
+    store: &Store,
+    owner: WorkspaceId,
+    reader: &Workspace,
+) -> Result<String, store::Error> {
     let owner = store.workspace(owner).await?;
     Ok(if owner.organization == reader.organization {
         owner.name

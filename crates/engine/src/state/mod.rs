@@ -8,4 +8,5 @@ mod location;
 pub(crate) mod outputs;
 mod pg_database;
 pub(crate) mod printed;
+pub(crate) mod shared;
 pub(crate) mod terraform_workspace;

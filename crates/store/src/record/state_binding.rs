@@ -28,6 +28,13 @@ pub struct BackendLocation {
     pub description: String,
 }
 
+impl BackendLocation {
+    /// The backend's type, with which the description starts.
+    pub fn backend(&self) -> &str {
+        self.description.split(':').next().unwrap_or_default()
+    }
+}
+
 /// Outputs as a run last saw them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordedOutputs {

@@ -68,7 +68,7 @@ pub(crate) async fn rows(
 }
 
 /// A damaged baseline matches no plan, so the next one needs a confirmation, and then replaces it.
-fn read(row: &Row) -> Result<Baseline, Error> {
+pub(super) fn read(row: &Row) -> Result<Baseline, Error> {
     let stored = Record::new(row)?.json_some("baseline").map(Option::unwrap_or_default);
     Ok(stored.unwrap_or_else(|error| {
         tracing::error!(%error, "a workspace's baseline is damaged");

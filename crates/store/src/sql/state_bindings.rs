@@ -1,5 +1,6 @@
 //! The state binding columns of workspaces.
 
+use lifecycle::baseline::Baseline;
 use lifecycle::id::WorkspaceId;
 
 use super::blob_refs::{self, Holder};
@@ -37,6 +38,28 @@ pub(crate) async fn other_owner(
         AND (w.removed_at IS NULL OR EXISTS (SELECT 1 FROM runs r WHERE r.workspace = w.id AND r.final = 0)) LIMIT 1";
     let row = query(select).bind(fingerprint.to_string()).bind(id.to_string()).fetch_optional(db).await?;
     row.map(|row| Record::new(&row)?.parse("id")).transpose()
+}
+
+/// The search in the JSON only saves decoding every baseline.
+pub(crate) async fn possible_holders(
+    db: &mut Db,
+    id: WorkspaceId,
+    lineage: &str,
+) -> Result<Vec<(WorkspaceId, BackendLocation, Baseline)>, Error> {
+    let select = "SELECT w.id, w.backend_fingerprint, w.backend_description, w.baseline FROM workspaces w \
+        WHERE w.backend_fingerprint IS NOT NULL AND w.id <> $1 \
+        AND (w.baseline IS NULL OR w.baseline LIKE $2 OR w.baseline NOT LIKE '%\"lineage\":\"%') \
+        AND (w.removed_at IS NULL OR EXISTS (SELECT 1 FROM runs r WHERE r.workspace = w.id AND r.final = 0))";
+    let plain = Vec::from_iter(lineage.split(|c: char| !c.is_ascii_alphanumeric() && c != '-'));
+    let pattern = format!("%\"lineage\":\"{}%", plain.join("%"));
+    super::all(&query(select).bind(id.to_string()).bind(pattern).fetch_all(db).await?, |row| {
+        let record = Record::new(row)?;
+        let location = BackendLocation {
+            fingerprint: record.parse("backend_fingerprint")?,
+            description: record.get::<Option<String>>("backend_description")?.unwrap_or_default(),
+        };
+        Ok((record.parse("id")?, location, super::baselines::read(row)?))
+    })
 }
 
 /// Takes the location from any removed workspace that had it. If another one owns it, returns that and changes nothing.

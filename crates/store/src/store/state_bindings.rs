@@ -1,5 +1,6 @@
 //! Binds workspaces to their state locations.
 
+use lifecycle::baseline::Baseline;
 use lifecycle::id::WorkspaceId;
 
 use super::{Records, Store};
@@ -23,6 +24,15 @@ impl Records {
         fingerprint: crate::Digest,
     ) -> Result<Option<WorkspaceId>, Error> {
         sql::other_owner(&mut self.reader().await?, id, fingerprint).await
+    }
+
+    /// The owners of locations, other than `id`, whose state has this lineage or an unknown one. May return others too.
+    pub async fn possible_holders(
+        &self,
+        id: WorkspaceId,
+        lineage: &str,
+    ) -> Result<Vec<(WorkspaceId, BackendLocation, Baseline)>, Error> {
+        sql::possible_holders(&mut self.reader().await?, id, lineage).await
     }
 }
 

@@ -164,6 +164,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         ReasonKind::EmptyState => basis.state = StateIdentity::default(),
         ReasonKind::UnrelatedState => basis.state = state("b", 5, true),
         ReasonKind::OlderState => basis.state = state("a", 4, true),
+        ReasonKind::SharedState => basis.shared_with = [("a b".into(), "other".into())].into(),
         ReasonKind::FirstPlan => workspace.settings.confirms_first_plan = Some(true),
         ReasonKind::NewExternalState => {
             (baseline.state, *basis) =
