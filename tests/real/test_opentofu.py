@@ -1,13 +1,18 @@
 """Features that only OpenTofu has."""
 
 import hashlib
+import io
+import tarfile
+import zipfile
 from contextlib import closing
+
+import pytest
 
 from harness.agent import Machine
 from harness.aws import STATE_BUCKET
 from harness.servers import PASSWORD, Postgres
 from harness.tools import TOOLS
-from harness.util import execute
+from harness.util import execute, wait_for, write_files
 
 TWO = 'resource "terraform_data" "a" {}\nresource "terraform_data" "b" {}\n'
 ENCRYPTED = """
@@ -65,13 +70,14 @@ def test_each_table_of_the_pg_backend_is_a_state(daemon, tmp_path):
     def error(name):
         return daemon.run(name).expect("Plan Errored").show()["error"]
 
-    def forget_table():
-        """Restarts the daemon with a binding of `own` that names no table."""
+    def forget_table(name, table):
+        """Restarts the daemon with a binding as earlier releases stored it, which names no table."""
         parts = ("pg", "default", "$PGHOST=127.0.0.1", f"$PGPORT={postgres.port}", "$PGDATABASE=postgres")
         identity = "\0".join((*parts, "schema_name=terraform_remote_state"))
         statement = f"""
             UPDATE workspaces SET backend_fingerprint = '{hashlib.sha256(identity.encode()).hexdigest()}',
-            backend_description = replace(backend_description, ', table_name own', '') WHERE name = 'own'
+            backend_description = replace(backend_description, ', table_name {table}', '')
+            WHERE name = '{name}'
         """
         daemon.stop()
         execute(TOOLS / "sqlite/bin/sqlite3", daemon.data_dir / "signalbox.db", statement)
@@ -93,7 +99,7 @@ def test_each_table_of_the_pg_backend_is_a_state(daemon, tmp_path):
         daemon.apply("own")
         assert "belongs to another workspace (own)" in error("copy")
 
-        forget_table()
+        forget_table("own", "own")
         assert "may belong to another workspace (own)" in error("copy")
         daemon.run("own").expect("No Changes")
         assert daemon.outputs("own") == {"name": "db"}
@@ -101,6 +107,13 @@ def test_each_table_of_the_pg_backend_is_a_state(daemon, tmp_path):
         for name in ("usual", "other"):
             assert daemon.apply(name).show()["error"] is None
         assert "belongs to another workspace (usual)" in error("url")
+
+        forget_table("usual", "states")
+        write_files(daemon.directory / "sources/url", {"more.tf": 'resource "terraform_data" "c" {}'})
+        daemon.cli("run", "discard", daemon.run("url", "--auto-apply").waits_for("shared-state").id)
+        # The earliest releases recorded no lineage.
+        daemon.sqlite("UPDATE workspaces SET baseline = NULL WHERE name = 'usual'")
+        daemon.run("url", "--auto-apply").waits_for("shared-state")
 
 
 def test_encrypted_state(daemon, tofu):
@@ -123,6 +136,99 @@ def test_encrypted_state(daemon, tofu):
     tofu.env["TF_VAR_passphrase"] = passphrase
     tofu(source, "init")
     assert tofu.outputs(source) == {"content": "two"}
+
+
+def stored_content(data_dir, backup):
+    """The names and contents of all files, and of the entries of zip archives."""
+    files = {str(path): path.read_bytes() for path in data_dir.rglob("*") if path.is_file()}
+    with tarfile.open(backup) as archive:
+        files |= {one.name: file.read() for one in archive if (file := archive.extractfile(one))}
+    for name, content in files.items():
+        yield name, content
+        if content.startswith(b"PK"):
+            with zipfile.ZipFile(io.BytesIO(content)) as plan:
+                yield from ((f"{name}!{entry}", plan.read(entry)) for entry in plan.namelist())
+
+
+def test_the_passphrase_is_not_stored(daemon, tmp_path):
+    passphrase = "a passphrase of some length"
+    password = "the-password-of-a-database"
+    resource = (
+        'variable "password" {}\nresource "terraform_data" "a" { input = [var.password, var.content] }\n'
+    )
+    sealed = ENCRYPTED.split("resource")[0] + resource
+    readable = sealed.replace("plan { method = method.aes_gcm.aes }", "").replace(
+        "var.passphrase", "local.key"
+    )
+    readable += "locals { key = trimspace(var.passphrase) }\n"
+    (tmp_path / "passphrase").write_text(passphrase)
+    daemon.env["PASSPHRASE"] = passphrase
+    for name, text, key, settings in [
+        ("sealed", sealed, 'env("PASSPHRASE")', {}),
+        ("readable", readable, f'file("{tmp_path}/passphrase")', {}),
+        ("remote", readable, 'env("PASSPHRASE")', {"agent_pool": "private"}),
+    ]:
+        secrets = f'sensitive_variables = {{ passphrase = {key}, password = "{password}" }}\n'
+        daemon.workspace(name, {"main.tf": text}, secrets, engine="tofu", **settings)
+    rules = {
+        "sentinel.hcl": 'policy "two" {\nsource = "./two.sentinel"\nenforcement_level = "hard-mandatory"\n}',
+        "two.sentinel": 'import "tfplan/v2" as tfplan\nmain = tfplan.variables.content.value is not "two"',
+    }
+    daemon.extra_config = f'policy_set "rules" {{ path = "{write_files(tmp_path / "rules", rules)}" }}\n'
+    with closing(Machine(tmp_path / "machine", daemon)) as machine:
+        daemon.start()
+        machine.start("pod")
+        for name in ("sealed", "readable", "remote"):
+            run = daemon.run(name).expect("Policy Checked")
+            daemon.restart()
+            assert run.confirm().expect("Applied").show()["error"] is None
+            assert password not in run.log()
+            refused = daemon.run(name, "--var", "content=two").expect("Plan Errored")
+            assert "rules/two" in daemon.cli("run", "show", refused.id).stdout
+    wait_for("the cleanup", lambda: not list(daemon.data_dir.glob("runs/*/exchange")))
+    daemon.admin("backup", tmp_path / "backup.tar.gz")
+    daemon.stop()
+    content = dict(stored_content(daemon.data_dir, tmp_path / "backup.tar.gz"))
+    assert [name for name, data in content.items() if passphrase.encode() in data] == []
+    assert any(password.encode() in data for data in content.values())
+    assert any(name.endswith("!tfconfig/modules.json") for name in content)
+
+
+@pytest.mark.parametrize("is_encrypted", [False, True])
+def test_two_names_of_one_server_do_not_share_a_state_unnoticed(daemon, tmp_path, is_encrypted):
+    def declare(name, host, database, output):
+        url = f"postgres://{host}:{postgres.port}/{database}"
+        text = f'terraform {{\nbackend "pg" {{}}\n}}\noutput "name" {{ value = "{output}" }}\n{TWO}'
+        settings = {"environment": environment, "backend_config": {"conn_str": url}}
+        daemon.workspace(name, {"main.tf": text}, engine="tofu" if is_encrypted else "terraform", **settings)
+
+    def held(name):
+        return daemon.run(name, "--auto-apply").waits_for("shared-state")
+
+    environment = {"PGUSER": "test", "PGPASSWORD": PASSWORD, "PGSSLMODE": "disable"}
+    if is_encrypted:
+        environment["TF_ENCRYPTION"] = encryption("aes_gcm.a") + "plan { method = method.aes_gcm.a }\n"
+    (tmp_path / "postgres").mkdir()
+    with closing(Postgres(tmp_path / "postgres", listen_addresses="127.0.0.1,127.0.0.2")) as postgres:
+        if is_encrypted:
+            daemon.server["database_url"] = postgres.database()
+        original = postgres.database()
+        database = original.rsplit("/")[-1]
+        declare("first", "127.0.0.1", database, "first")
+        declare("alias", "127.0.0.2", database, "first")
+        daemon.start()
+        daemon.apply("first")
+        # No one has confirmed a plan without changes.
+        daemon.run("alias").expect("No Changes")
+        declare("alias", "127.0.0.2", database, "alias")
+        assert "another workspace (first)" in daemon.cli("run", "show", held("alias").id).stdout
+
+        declare("copy", "127.0.0.1", postgres.database(copy_of=original).rsplit("/")[-1], "copy")
+        daemon.reload()
+        held("copy").confirm().expect("Applied")
+        daemon.apply("copy", "--replace", "terraform_data.a")
+        declare("first", "127.0.0.1", database, "changed")
+        assert "another workspace (alias)" in daemon.cli("run", "show", held("first").id).stdout
 
 
 def encryption(method, fallback=None):

@@ -7,6 +7,9 @@ use serde::Deserialize;
 
 /// The maximum unpacked size of a lock file or module manifest.
 const MAX_FILE_BYTES: u64 = 8 << 20;
+/// Entries of a plan file.
+const MODULES: &str = "tfconfig/modules.json";
+const LOCKS: &str = ".terraform.lock.hcl";
 
 /// Providers and modules, with their versions as far as those are known.
 #[derive(Debug, Default)]
@@ -42,10 +45,10 @@ impl Components {
     pub fn of_plan_file(file: impl Read + Seek) -> Option<Self> {
         let mut archive = zip::ZipArchive::new(BufReader::new(file)).ok()?;
         let mut read = |name| std::io::read_to_string(archive.by_name(name).ok()?.take(MAX_FILE_BYTES)).ok();
-        let modules = serde_json::from_str(&read("tfconfig/modules.json")?).ok()?;
+        let modules = serde_json::from_str(&read(MODULES)?).ok()?;
         let (mut providers, mut provider) = (BTreeMap::new(), "");
         // The engine writes this copy itself, so its layout is fixed.
-        let locks = read(".terraform.lock.hcl").unwrap_or_default();
+        let locks = read(LOCKS).unwrap_or_default();
         for line in locks.lines() {
             match (line.split_whitespace().next(), line.split('"').nth(1)) {
                 (Some("provider"), Some(name)) => provider = name,
@@ -56,6 +59,18 @@ impl Components {
             }
         }
         Some(Self { providers, modules })
+    }
+
+    /// A plan file with only what [`Self::of_plan_file`] reads. `None` if it is not an archive.
+    pub fn excerpt_of_plan_file(file: impl Read + Seek) -> Option<Vec<u8>> {
+        let mut archive = zip::ZipArchive::new(BufReader::new(file)).ok()?;
+        let mut excerpt = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
+        for name in [MODULES, LOCKS] {
+            if let Ok(entry) = archive.by_name(name) {
+                excerpt.raw_copy_file(entry).ok()?;
+            }
+        }
+        Some(excerpt.finish().ok()?.into_inner())
     }
 
     /// Reads the version constraints from the JSON of a plan.

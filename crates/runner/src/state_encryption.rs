@@ -4,8 +4,12 @@
 //! OpenTofu rewrites the state only in an apply, and plans no change for it. It can read a state of another method or key only
 //! through a `fallback`, so a fallback marks every such migration.
 
+mod references;
+
+use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::fs::File;
-use std::io::{self, BufReader, Write as _};
+use std::io::{self, BufReader, Read as _, Write as _};
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -15,6 +19,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use source_fetch::Dialect;
 
+use self::references::{Locals, Reference, in_body, in_json};
 use crate::state_files::local_states;
 
 /// The body of an `encryption` block, which overrides the configuration's.
@@ -39,13 +44,14 @@ enum Form {
 struct Methods {
     primary: Option<String>,
     fallback: Option<String>,
-    /// Whether any part of the `encryption` block refers to a variable, or to a local value, which may.
-    uses_variables: bool,
+    /// The variables and local values that any part of the `encryption` block refers to.
+    references: BTreeSet<Reference>,
+    locals: Locals,
 }
 
 /// Fails if a key may depend on a variable. Runs in the root module, with the environment of the plan or the apply.
 pub fn run_key_check() -> ExitCode {
-    if !Methods::read().uses_variables {
+    if Methods::read().references.is_empty() {
         return ExitCode::SUCCESS;
     }
     let _ = writeln!(
@@ -57,9 +63,24 @@ pub fn run_key_check() -> ExitCode {
     ExitCode::FAILURE
 }
 
-/// Runs in the root module, with the environment of the plan.
-pub fn run_check() -> ExitCode {
+/// Whether a secret may be a value of `TF_ENCRYPTION` with its keys. Only its harmless parts can occur in a state.
+pub fn defines_keys(secret: &str) -> bool {
+    secret.contains("key_provider")
+}
+
+/// Prints the names of the variables that the encryption depends on. The arguments are the plan file, and a marker to create
+/// unless that is encrypted. Runs in the root module, with the environment of the plan.
+pub fn run_check(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let methods = Methods::read();
+    if writeln!(io::stdout(), "{}", serde_json::Value::from_iter(methods.key_variables())).is_err() {
+        return ExitCode::FAILURE;
+    }
+    if let Some((plan, marker)) = arguments.next().zip(arguments.next())
+        && is_zip(plan.as_ref())
+    {
+        // Without it, the state is only read once more.
+        let _ = File::create(marker);
+    }
     let stored = stored_form(Path::new("."));
     let Some(problem) = methods.problem(|| stored) else { return ExitCode::SUCCESS };
     let [primary, fallback] =
@@ -74,6 +95,11 @@ pub fn run_check() -> ExitCode {
         text::escaped(fallback)
     );
     ExitCode::from(if stored.is_some_and(|stored| stored != form_of(primary)) { DIFFERS } else { MAY_DIFFER })
+}
+
+fn is_zip(path: &Path) -> bool {
+    let mut start = [0; 2];
+    File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok() && start == *b"PK"
 }
 
 /// The form of the state that Signalbox stores; `None` if there is none, as with another backend.
@@ -101,6 +127,10 @@ impl Methods {
         methods
     }
 
+    fn key_variables(&self) -> BTreeSet<&str> {
+        self.locals.variables_behind(&self.references)
+    }
+
     /// Describes how the state differs from what the next apply would write.
     fn problem(&self, stored: impl FnOnce() -> Option<Form>) -> Option<&'static str> {
         use Form::{Encrypted, Unencrypted};
@@ -119,9 +149,11 @@ impl Methods {
     /// Adds a configuration file in either syntax. Later files override earlier ones.
     fn add_file(&mut self, text: &str) {
         if let Ok(json) = serde_json::from_str::<Node>(text) {
+            properties(&json, "locals").for_each(|block| self.locals.add_json(block));
             let blocks = properties(&json, "terraform").flat_map(|block| properties(block, "encryption"));
             return blocks.for_each(|block| self.add_json(block));
         }
+        self.locals.add_native(text);
         for fragment in hcl_reader::extract_blocks(text, "terraform") {
             let Ok(document) = hcl_reader::parse(fragment.text, fragment.text.len()) else { continue };
             let found = blocks(&document.body, "terraform").flat_map(|block| blocks(block, "encryption"));
@@ -140,7 +172,7 @@ impl Methods {
     fn add_native(&mut self, encryption: &Body<'_>, text: &str) {
         let method =
             |body: &Body<'_>| text.get(body.attribute("method")?.value.span.clone()).map(str::to_owned);
-        self.uses_variables |= native_uses_variables(encryption, text);
+        self.references.extend(in_body(encryption, text));
         for state in blocks(encryption, "state") {
             self.primary = method(state).or(self.primary.take());
             self.fallback = blocks(state, "fallback").find_map(method).or(self.fallback.take());
@@ -152,31 +184,12 @@ impl Methods {
             Node::String(reference) => Some(reference.to_string()),
             _ => None,
         };
-        self.uses_variables |= json_uses_variables(encryption);
+        self.references.extend(in_json(encryption));
         for state in properties(encryption, "state") {
             self.primary = method(state).or(self.primary.take());
             self.fallback = properties(state, "fallback").find_map(method).or(self.fallback.take());
         }
     }
-}
-
-fn native_uses_variables(body: &Body<'_>, text: &str) -> bool {
-    body.attributes.iter().filter_map(|attribute| text.get(attribute.value.span.clone())).any(names_variable)
-        || body.blocks.iter().any(|block| native_uses_variables(&block.body, text))
-}
-
-fn json_uses_variables(node: &Node) -> bool {
-    match node {
-        Node::Null | Node::Scalar(_) => false,
-        Node::String(template) => names_variable(template),
-        Node::Array(items) => items.iter().any(json_uses_variables),
-        Node::Object(members) => members.iter().any(|(_, value)| json_uses_variables(value)),
-    }
-}
-
-fn names_variable(expression: &str) -> bool {
-    let mut words = expression.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '.');
-    words.any(|word| matches!(word.split('.').next(), Some("var" | "local")))
 }
 
 fn blocks<'a, 't>(body: &'a Body<'t>, kind: &'a str) -> impl Iterator<Item = &'a Body<'t>> {
@@ -259,7 +272,18 @@ mod tests {
         ] {
             let mut methods = Methods::default();
             methods.add_file(&text);
-            assert_eq!(methods.uses_variables, expected, "{text}");
+            assert_eq!(!methods.references.is_empty(), expected, "{text}");
         }
+    }
+
+    #[test]
+    fn key_variables_are_found_through_locals_of_any_file() {
+        let mut methods = Methods::default();
+        methods.add_file("locals {\nkey = \"${var.pass-phrase}${local.salt}\"\nother = var.unrelated\n}");
+        methods.add_file(r#"{"locals": [{"salt": "${var[\"salt\"].text}${local.key}"}]}"#);
+        methods.add_variable(
+            "key_provider \"pbkdf2\" \"a\" {\npassphrase = local.key\niterations = var.rounds\n}",
+        );
+        assert_eq!(Vec::from_iter(methods.key_variables()), ["pass-phrase", "rounds", "salt"]);
     }
 }

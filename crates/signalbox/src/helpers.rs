@@ -18,7 +18,7 @@ pub(crate) fn run() -> Option<ExitCode> {
     match arguments.next()?.to_str()? {
         "confine" => Some(executor::confine(arguments)),
         exports::READ_EXPORTS => Some(exports::run_read_exports(arguments)),
-        steps::CHECK_ENCRYPTION => Some(state_encryption::run_check()),
+        steps::CHECK_ENCRYPTION => Some(state_encryption::run_check(arguments)),
         steps::CHECK_KEY_VARIABLES => Some(state_encryption::run_key_check()),
         steps::CHECK_STATE_PATH => Some(state_path::run_check(arguments)),
         replacements::CHECK => Some(replacements::run_check(arguments)),

@@ -61,6 +61,7 @@ pub(crate) fn plan() -> PlanSummary {
         changed_versions: Vec::new(),
         approvals: Box::default(),
         plain_variables: None,
+        plan_excerpt: None,
         reviewed: None,
         basis: None,
         terraform_version: "1.11.4".into(),

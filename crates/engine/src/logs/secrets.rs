@@ -129,6 +129,7 @@ pub(crate) async fn remember(
     let before = in_state(context, run.workspace).await?;
     let mut texts = with_former(context.settings.of_run(run).await?.as_ref(), before.clone());
     texts.extend(secret_files::read_all(&context.runner.run_dir(run.id)));
+    texts.retain(|text| !runner::state_encryption::defines_keys(text));
     if texts.is_empty() && before.is_empty() {
         return Ok(());
     }

@@ -38,7 +38,7 @@ fn of_engine(applied: &PlanSummary, plan: &PlanSummary) -> Option<[String; 3]> {
 }
 
 async fn installed(context: &Context, plan: &PlanSummary) -> Result<Option<Components>, store::Error> {
-    let Some(file) = store::unless_lost(context.store.blobs().open(plan.plan_digest).await)? else {
+    let Some(file) = store::unless_lost(context.store.blobs().open(plan.stored_file()).await)? else {
         return Ok(None);
     };
     Ok(async_util::spawn_blocking(move || Components::of_plan_file(file.reader())).await.ok().flatten())

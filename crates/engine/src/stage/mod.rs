@@ -13,6 +13,7 @@ mod configuration;
 mod diagnostic;
 mod inputs;
 pub(crate) mod job;
+mod keyless_plan;
 mod module_login;
 mod plan;
 mod plan_files;

@@ -1,28 +1,28 @@
 //! Stores the files that a successful plan leaves.
 
 use std::fs::File;
-use std::io::Read as _;
+use std::io::{Cursor, Read as _};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
+use std::sync::Arc;
 
 use futures::future::{OptionFuture, try_join};
+use inventory::Components;
 use lifecycle::id::StateVersionId;
 use lifecycle::{PlanOutcome, Refresh, Stage};
 use review::{Summary, stored_diff};
-use store::{Digest, PlanSummary, Run};
+use store::{BlobStore, Digest, PlanSummary, Run};
 
-use super::provider_schemas;
+use super::{keyless_plan, provider_schemas};
 use crate::context::Context;
 use crate::logs::{marked, secrets};
 use lifecycle::StageError;
-use runner::RunDir;
-use runner::Workdir;
-use runner::run_files::{open_optional, open_required, read_json};
+use runner::run_files::{blocking, open_optional, open_required, read_json};
+use runner::{Mask, RunDir, Workdir};
 
 pub(super) struct Plan {
     pub(super) file: Summary,
-    digest: Digest,
-    json: Digest,
+    stored: Stored,
     masked_json: Option<Digest>,
     diff: Option<Digest>,
     provider_schemas: Option<Digest>,
@@ -31,6 +31,13 @@ pub(super) struct Plan {
     plain_variables: Option<Digest>,
     engine: Option<versions::Engine>,
     refresh: Refresh,
+}
+
+/// The plan file's digest, and the blobs of the plan.
+struct Stored {
+    digest: Digest,
+    excerpt: Option<Digest>,
+    json: Digest,
 }
 
 impl Plan {
@@ -44,8 +51,9 @@ impl Plan {
             imports: counts.imports,
             forgets: Some(counts.forgets),
             moves: Some(counts.moves),
-            plan_digest: self.digest,
-            plan_json: Some(self.json),
+            plan_digest: self.stored.digest,
+            plan_excerpt: self.stored.excerpt,
+            plan_json: Some(self.stored.json),
             masked_plan_json: self.masked_json,
             diff: self.diff,
             provider_schemas: self.provider_schemas,
@@ -74,16 +82,17 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
     let schemas = run.facts.save_plan.then(|| run_dir.provider_schemas());
     let is_in_change = run.options.change.is_some();
     open_required(&run_dir.plan())?;
-    let mut file = open_required(&path)?;
+    open_required(&path)?;
+    let keyless = json_without_keys(run_dir, mask.clone()).await?;
+    let stored = keyless.clone();
     // A large plan has tens of megabytes.
     let read = async_util::spawn_blocking(move || {
-        let mut json = Vec::new();
-        file.read_to_end(&mut json).map_err(|error| StageError::file("read", &path, &error))?;
+        let mut json = keyless.map_or_else(|| contents(&path), Ok)?;
         let plan = Summary::of(&json).map_err(|error| StageError::Permanent(error.to_string()))?;
         let schemas = schemas.map(|path| provider_schemas::of_plan(&json, &path)).transpose()?;
         let original = (is_in_change && json.len() <= stored_diff::MAX_PLAN_BYTES).then(|| json.clone());
         // Mask now, because the run's secrets are unavailable once it finishes.
-        let former = runner::Mask::of(&marked.former);
+        let former = Mask::of(&marked.former);
         let mut is_masked = false;
         for mask in mask.as_deref().into_iter().chain(&former) {
             is_masked |= mask.apply_to_plan(&mut json)?;
@@ -96,8 +105,14 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
         });
         Ok::<_, StageError>((plan, masked, schemas, diff))
     });
-    let (plan, json) =
-        try_join(blobs.adopt_file(run_dir.plan()), blobs.adopt_file(run_dir.plan_json())).await?;
+    let stored = match stored {
+        Some(json) => Box::pin(store_without_keys(blobs, run_dir, json)).await?,
+        None => {
+            let (plan, json) =
+                try_join(blobs.adopt_file(run_dir.plan()), blobs.adopt_file(run_dir.plan_json())).await?;
+            Stored { digest: plan.digest, excerpt: None, json: json.digest }
+        }
+    };
     let (file, masked, schemas, diff) = read.await.map_err(|error| StageError::from_join_error(&error))??;
     let diff = OptionFuture::from(diff).await.and_then(Result::ok).flatten();
     let keep = async |bytes: Option<Vec<u8>>| match bytes {
@@ -108,8 +123,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
         file,
         engine: context.settings.of_run(run).await?.map(|settings| context.settings.engine_of(&settings)),
         refresh: runner::refresh::used(run_dir, run.options.plan.refresh, run.facts.destroy)?,
-        digest: plan.digest,
-        json: json.digest,
+        stored,
         masked_json: keep(masked).await?,
         diff: keep(diff).await?,
         provider_schemas: keep(schemas).await?,
@@ -118,6 +132,48 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
         generated_configuration: run.options.generate_configuration
             && open_optional(&run_dir.generated())?.is_some(),
     })
+}
+
+/// `None` unless the plan holds a key of the state's encryption.
+async fn json_without_keys(run_dir: &RunDir, mask: Option<Arc<Mask>>) -> Result<Option<Vec<u8>>, StageError> {
+    let Some(mask) = mask else { return Ok(None) };
+    let names: Vec<String> = read_json(&run_dir.key_variables())?.unwrap_or_default();
+    if names.is_empty() {
+        return Ok(None);
+    }
+    let path = run_dir.plan_json();
+    blocking(move || {
+        keyless_plan::json(&contents(&path)?, &names, &mask)
+            .map_err(|error| StageError::Permanent(error.to_string()))
+    })
+    .await
+}
+
+/// An unencrypted plan file holds the keys too. It stays in the run's directory, where the apply finds it, and goes with that.
+async fn store_without_keys(
+    blobs: &BlobStore,
+    run_dir: &RunDir,
+    json: Vec<u8>,
+) -> Result<Stored, StageError> {
+    let json = blobs.put_bytes(json).await?.digest;
+    let path = run_dir.plan();
+    let (digest, excerpt) = blocking(move || {
+        let synced = open_required(&path)?.sync_all();
+        synced.map_err(|error| StageError::file("make durable", &path, &error))?;
+        let plan = contents(&path)?;
+        Ok((Digest::of(&plan), Components::excerpt_of_plan_file(Cursor::new(plan))))
+    })
+    .await?;
+    Ok(match excerpt {
+        Some(excerpt) => Stored { digest, excerpt: Some(blobs.put_bytes(excerpt).await?.digest), json },
+        None => Stored { digest: blobs.adopt_file(run_dir.plan()).await?.digest, excerpt: None, json },
+    })
+}
+
+fn contents(path: &Path) -> Result<Vec<u8>, StageError> {
+    let mut bytes = Vec::new();
+    open_required(path)?.read_to_end(&mut bytes).map_err(|error| StageError::file("read", path, &error))?;
+    Ok(bytes)
 }
 
 /// Syncs the apply's inputs to disk, because the run may be confirmed after a power failure.

@@ -55,7 +55,7 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
     let plan = sources.succeeded.and_then(|id| runs.get(&id)?.plan.as_ref());
     let mut components = Components::default();
     if let Some(plan) = plan {
-        let file = store.blobs().open(plan.plan_digest).await?;
+        let file = store.blobs().open(plan.stored_file()).await?;
         let installed = async_util::spawn_blocking(move || Components::of_plan_file(file.reader())).await;
         components = match (installed.ok().flatten(), plan.shown_json()) {
             (None, Some(json)) => {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use executor::{Spec, Step};
+use executor::{Spec, Stdout, Step};
 use lifecycle::hook::HookPoint;
 use lifecycle::{Stage, StageError};
 use versions::Engine;
@@ -20,7 +20,7 @@ use crate::run_dir::RunDir;
 use crate::run_files::create_directory;
 use crate::stage_settings::StageSettings;
 use crate::state_encryption::{DIFFERS, MAY_DIFFER};
-use crate::steps::{CHECK_ENCRYPTION, SHOW};
+use crate::steps::{CHECK_ENCRYPTION, PULL, SHOW};
 use crate::terraform::preamble;
 use crate::workdir::Workdir;
 use crate::{checkouts, refresh, replacements};
@@ -169,7 +169,7 @@ fn terraform_steps(
         return Ok(steps);
     }
     // A plan outside the queue may never be applied, so only its apply checks this.
-    if !plan.arguments.iter().any(|argument| argument == "-lock=false") {
+    if !plan.bypasses_queue {
         let version = stages.terraform().version.unwrap_or_default();
         steps.extend(super::key_variables::check(runner, stages, &version).map(confined));
     }
@@ -180,14 +180,34 @@ fn terraform_steps(
         steps.push(confined(step));
     }
     if stages.terraform().engine == Engine::Tofu {
-        let check = Step::new(CHECK_ENCRYPTION, runner.program()).arguments([CHECK_ENCRYPTION]);
-        let continue_on = [0, DIFFERS, MAY_DIFFER].map(i32::from).into();
-        let check = Step { working_dir: Some(stages.root.clone()), optional: true, continue_on, ..check };
-        steps.push(confined(check));
+        steps.extend(encryption_steps(runner, &commands).map(confined));
     }
     steps.extend(check_replacements(runner, plan, run_dir));
     steps.extend(hooks.at(HookPoint::AfterPlan));
     Ok(steps)
+}
+
+/// Finds out what the daemon must know about OpenTofu's encryption.
+fn encryption_steps(runner: &Runner, commands: &Commands<'_>) -> [Step; 2] {
+    let Commands { run_dir, stages } = commands;
+    let paths = [run_dir.plan(), run_dir.readable_plan_marker()].map(|path| path.display().to_string());
+    let check = Step {
+        working_dir: Some(stages.root.clone()),
+        optional: true,
+        continue_on: [0, DIFFERS, MAY_DIFFER].map(i32::from).into(),
+        stdout: Stdout::File(run_dir.key_variables()),
+        ..Step::new(CHECK_ENCRYPTION, runner.program())
+            .arguments([CHECK_ENCRYPTION.to_owned()].into_iter().chain(paths))
+    };
+    // An encrypted plan does not show which state it has read.
+    let pull = Step {
+        name: format!("{PULL} (for an encrypted plan)"),
+        stdout: Stdout::File(run_dir.prior_state()),
+        skip_if_exists: Some(run_dir.readable_plan_marker()),
+        optional: false,
+        ..commands.pull()
+    };
+    [check, pull]
 }
 
 fn check_replacements(runner: &Runner, plan: &Plan, run_dir: &RunDir) -> Option<Step> {

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use checkout::{Lease, Pool, PoolName, Replaced};
+use lifecycle::hook::HookPoint;
 use lifecycle::id::RunId;
 use lifecycle::{Stage, StageError};
 
@@ -240,6 +241,21 @@ impl RunDir {
         self.root.join("pulled.tfstate")
     }
 
+    /// The output of `terraform state pull` after a plan that OpenTofu has encrypted.
+    pub fn prior_state(&self) -> PathBuf {
+        self.root.join("prior.tfstate")
+    }
+
+    /// Exists if OpenTofu has not encrypted the plan.
+    pub(crate) fn readable_plan_marker(&self) -> PathBuf {
+        self.exchange().join("plan-is-readable")
+    }
+
+    /// The names of the variables that OpenTofu's encryption depends on, as a JSON list.
+    pub fn key_variables(&self) -> PathBuf {
+        self.root.join("key-variables.json")
+    }
+
     /// The latest state that an agent uploaded during the apply.
     pub fn checkpoint(&self) -> PathBuf {
         self.root.join("checkpoint.tfstate")
@@ -279,6 +295,16 @@ impl RunDir {
     /// The variables that the hooks of a stage have exported so far. Absent if there are none.
     pub(crate) fn exports(&self, stage: Stage) -> PathBuf {
         self.root.join(format!("{stage}-exports.json"))
+    }
+
+    /// The directory in which a hook may write its report.
+    pub(crate) fn hook_report(&self, point: HookPoint, name: &str) -> PathBuf {
+        self.root.join("reports").join(format!("{}-{name}", point.as_str()))
+    }
+
+    /// The reports that an agent sent with its latest result.
+    pub(crate) fn received_reports(&self) -> PathBuf {
+        self.root.join("reports.json")
     }
 
     /// The private key that git uses.

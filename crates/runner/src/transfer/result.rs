@@ -12,6 +12,8 @@ use super::file::{FileId, Outgoing, open_within, relative, safe_join};
 use super::snapshot::{FetchMetadata, Snapshot};
 use crate::checkouts::Base;
 use crate::ended::Ended;
+use crate::hook_reports;
+use crate::log::Log;
 use crate::mask::Mask;
 use crate::printed_state;
 use crate::run_dir::RunDir;
@@ -73,9 +75,12 @@ enum Output {
     ProviderSchemas,
     Generated,
     Refresh,
+    KeyVariables,
+    PriorState,
     PulledState,
     PrintedState,
     Secrets,
+    HookReports,
 }
 
 impl Output {
@@ -86,9 +91,12 @@ impl Output {
             Self::ProviderSchemas => run_dir.provider_schemas(),
             Self::Generated => run_dir.generated(),
             Self::Refresh => run_dir.refresh(),
+            Self::KeyVariables => run_dir.key_variables(),
+            Self::PriorState => run_dir.prior_state(),
             Self::PrintedState => run_dir.printed_state(),
             Self::PulledState => run_dir.pulled_state(),
             Self::Secrets => run_dir.secrets().join(secret_files::FROM_AGENT),
+            Self::HookReports => run_dir.received_reports(),
         }
     }
 }
@@ -130,6 +138,14 @@ impl Executed {
         })
     }
 
+    /// Adds the reports of hooks, masked like the stage's log. Blocks.
+    pub fn add_hook_reports(&mut self, run_dir: &RunDir, log: &Log) -> Option<Outgoing> {
+        let json = hook_reports::pack(run_dir, self.ended.result()?, log.mask().as_deref())?;
+        let mut content = Outgoing::Bytes(json.into());
+        self.outputs.insert(Output::HookReports, content.id(&run_dir.received_reports()).ok()?);
+        Some(content)
+    }
+
     fn open_files(run_dir: &RunDir, stage: Stage, ended: Ended) -> Result<(Self, Vec<Outgoing>), StageError> {
         let (mut result, mut uploads) = (Self::bare(ended), Vec::new());
         if result.ended.never_ran() {
@@ -161,6 +177,8 @@ impl Executed {
                 Output::ProviderSchemas,
                 Output::Generated,
                 Output::Refresh,
+                Output::KeyVariables,
+                Output::PriorState,
             ];
             in_work.extend(root.map(|root| root.join(BACKEND_RECORD)));
             if let Some(json) = secrets_in_plan(run_dir)? {

@@ -32,7 +32,11 @@ pub struct PlanSummary {
     pub moves: Option<u64>,
     /// The digest of the plan file. Only this exact file may be applied.
     pub plan_digest: Digest,
-    /// The blob with `terraform show -json` of the plan.
+    /// The blob that is stored instead of a plan file that holds a key of the state's encryption. It has only the lists of
+    /// providers and modules.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan_excerpt: Option<Digest>,
+    /// The blob with `terraform show -json` of the plan, without the keys of the state's encryption.
     #[serde(default)]
     pub plan_json: Option<Digest>,
     /// The JSON plan with the workspace's sensitive values masked, if it contains any.
@@ -123,6 +127,12 @@ impl PlanSummary {
     /// Whether applying it may change an output.
     pub fn may_change_outputs(&self) -> bool {
         self.changed_outputs.as_ref().map_or(self.has_changes, |names| !names.is_empty())
+    }
+
+    /// The blob with the plan file, or with as much of it as is stored.
+    #[must_use]
+    pub fn stored_file(&self) -> Digest {
+        self.plan_excerpt.unwrap_or(self.plan_digest)
     }
 
     /// The blob with the plan's JSON: the masked copy if there is one.

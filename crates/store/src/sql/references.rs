@@ -30,6 +30,7 @@ const SAVED_STATE: &str = " as blob ";
 #[serde(rename_all = "kebab-case")]
 struct PlanFiles {
     plan_digest: Digest,
+    plan_excerpt: Option<Digest>,
     plan_json: Option<Digest>,
     masked_plan_json: Option<Digest>,
     provider_schemas: Option<Digest>,
@@ -189,8 +190,9 @@ impl References {
     }
 
     fn run(&mut self, row: &Row) -> Result<(), Error> {
-        if let Some(plan) = json::<PlanFiles>(row, "plan")? {
-            self.require(row, "plan", [plan.plan_digest]);
+        let plan = json::<PlanFiles>(row, "plan")?;
+        if let Some(plan) = &plan {
+            self.require(row, "plan", [plan.plan_excerpt.unwrap_or(plan.plan_digest)]);
             self.require(row, "JSON plan", plan.plan_json.into_iter().chain(plan.masked_plan_json));
             self.require(row, "provider schemas", plan.provider_schemas);
             self.require(row, "variables", plan.plain_variables);
@@ -200,6 +202,10 @@ impl References {
         self.require(row, "policy report", digest(row, "policy_report")?);
         self.saved_states(row, "error")?;
         self.mention(row, "plan")?;
+        // A cluster has a copy of this file until the run finishes, and it holds a key.
+        if let Some(plan) = plan.filter(|plan| plan.plan_excerpt.is_some()) {
+            self.mentioned.remove(&plan.plan_digest);
+        }
         self.mention(row, "error")
     }
 

@@ -230,6 +230,7 @@ pub(crate) async fn run_updates_accumulate(store: Store) {
         changed_versions: Vec::new(),
         approvals: Box::default(),
         plain_variables: None,
+        plan_excerpt: None,
         reviewed: None,
         basis: None,
         terraform_version: "1.11.4".into(),

@@ -332,6 +332,7 @@ pub fn plan_with_changes(json: store::Digest) -> PlanSummary {
         changed_versions: Vec::new(),
         approvals: Box::default(),
         plain_variables: None,
+        plan_excerpt: None,
         reviewed: None,
         basis: None,
         terraform_version: "1.11.4".into(),
