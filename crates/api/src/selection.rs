@@ -6,7 +6,7 @@ use lifecycle::id::{ChangeId, RunId};
 use store::Run;
 
 /// The most run IDs in one path.
-const MAX_LISTED: usize = 200;
+pub(crate) const MAX_LISTED: usize = 200;
 
 /// What the `{change}` of a path names.
 #[derive(Debug, Clone, PartialEq, Eq)]

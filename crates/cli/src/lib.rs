@@ -31,6 +31,7 @@ pub mod output;
 mod outputs;
 pub mod paint;
 mod progress;
+mod pull_request;
 pub mod rejected_reload;
 pub mod review;
 mod run;

@@ -79,9 +79,15 @@ pub(crate) async fn applied_run_id(meant: &str, context: &Context) -> Result<Str
 
 /// The error for a command that would apply `latest` without a prompt. `command` is the same with the ID.
 pub(crate) fn latest_is_unsure(id: &str, command: &str) -> Failure {
+    is_unsure(LATEST, id, command)
+}
+
+/// The same for any name whose meaning can change with a push.
+pub(crate) fn is_unsure(meant: &str, id: &str, command: &str) -> Failure {
     Failure::refused(
         format!(
-            "latest now refers to {id}, which may be newer than what you reviewed; nothing was confirmed"
+            "{} now refers to {id}, which may be newer than what you reviewed; nothing was confirmed",
+            terminal::line(meant)
         ),
         format!("without a prompt, pass the ID: {command}"),
     )

@@ -1,8 +1,8 @@
 //! Watched repositories and drift checks.
 
 use wire::{
-    Interruption, One, PullRequestPlanRequest, RunAttributes, SyncedRepository, VcsExplanation,
-    WorkspaceDrift,
+    Interruption, One, PullRequestChanges, PullRequestPlanRequest, RunAttributes, SyncedRepository,
+    VcsExplanation, WorkspaceDrift,
 };
 
 use crate::{Client, ClientError, Run};
@@ -29,6 +29,12 @@ impl Client {
     /// [`ClientError::Conflict`] if it watches no repository.
     pub async fn explain_workspace(&self, id: &str) -> Result<VcsExplanation, ClientError> {
         self.get_json(self.extension_url(["workspaces", id, "vcs"]), &[]).await
+    }
+
+    /// The visible pull requests with this number, one for each repository.
+    pub async fn pull_requests(&self, number: u64) -> Result<Vec<PullRequestChanges>, ClientError> {
+        let url = self.extension_url(["organizations", self.organization().await?, "pull-requests"]);
+        self.get_json(url, &[("number", number.to_string())]).await
     }
 
     /// Plans a trusted pull request. If `commit` is given, it must be the head. `refresh` forces a refresh of the state.

@@ -147,7 +147,7 @@ pub use organization::{
     Capacity, CapacityAttributes, EntitlementSet, EntitlementSetAttributes, Organization,
     OrganizationAttributes, OrganizationRelationships,
 };
-pub use origin::RunOrigin;
+pub use origin::{Reviewer, RunOrigin};
 pub use overrides::{EarlierRun, NewOverride, RunOverride};
 pub use overview::{Overview, OverviewItem, OverviewList};
 pub use page::{Meta, PageLinks, Pagination};
@@ -216,9 +216,9 @@ pub use variable::{
     VariableSetRelationships, VariableSetSettings, VariableSettings,
 };
 pub use vcs::{
-    CommitSubject, Interruption, PullRequest, PullRequestPlan, PullRequestPlanRequest, RepositoryChoices,
-    ReviewedPlan, RunCommit, SyncedRepository, TriggerPath, UnappliedCommits, VcsConnection, VcsExplanation,
-    VcsRepoSettings,
+    CommitSubject, Interruption, PullRequest, PullRequestChanges, PullRequestPlan, PullRequestPlanRequest,
+    PullRequestState, RepositoryChoices, ReviewedPlan, RunCommit, SyncedRepository, TriggerPath,
+    UnappliedCommits, VcsConnection, VcsExplanation, VcsRepoSettings,
 };
 pub use workspace::{
     CommandSettings, SettingOverwrites, Workspace, WorkspaceActions, WorkspaceAttributes, WorkspaceCounts,

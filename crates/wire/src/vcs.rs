@@ -88,6 +88,36 @@ pub struct PullRequest {
     pub url: String,
 }
 
+/// A pull request with its changes, limited to the workspaces that the caller can see.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct PullRequestChanges {
+    /// The pull request.
+    pub pull_request: PullRequest,
+    /// Whether it is open.
+    pub state: PullRequestState,
+    /// Its last head commit.
+    pub head: String,
+    /// The change of that commit, if it has plans.
+    pub plans: Option<String>,
+    /// The runs after the merge, as the `{change}` of a path: their change, or their IDs if later pushes have taken over a part.
+    pub rollout: Option<String>,
+    /// How many runs after the merge `rollout` lacks, because they are too many to list. It is then the change with the most.
+    pub omitted_runs: usize,
+}
+
+/// Whether a pull request is open.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum PullRequestState {
+    /// It is open.
+    Open,
+    /// It was merged.
+    Merged,
+    /// It was closed without a merge.
+    Closed,
+}
+
 /// A comparison with the plan of a merged pull request, values included.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]

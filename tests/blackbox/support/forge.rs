@@ -89,6 +89,28 @@ impl Forge {
         }));
     }
 
+    /// Pushes these files to the pull request, and returns its new head.
+    pub fn amend(&self, files: &[(&str, &str)]) -> String {
+        self.git(&["switch", "--quiet", "topic"]);
+        let head = self.push(files);
+        self.git(&["update-ref", "refs/pull/1/head", &head]);
+        self.git(&["switch", "--quiet", "main"]);
+        self.pulls.lock().unwrap()[0]["head"]["sha"] = json!(head);
+        head
+    }
+
+    /// Merges the pull request, and returns the merge commit.
+    pub fn merge(&self) -> String {
+        let mut pulls = self.pulls.lock().unwrap();
+        self.git(&["merge", "--quiet", "--no-ff", "--message", "Merge the proposal", "topic"]);
+        let commit = self.git(&["rev-parse", "HEAD"]);
+        pulls[0]["state"] = json!("closed");
+        pulls[0]["merged"] = json!(true);
+        pulls[0]["merged_at"] = json!(jiff::Timestamp::now());
+        pulls[0]["merge_commit_sha"] = json!(commit);
+        commit
+    }
+
     /// The state of the last status with this name.
     pub fn status(&self, context: &str) -> Option<String> {
         let statuses = self.statuses.lock().unwrap();
@@ -146,7 +168,7 @@ async fn answer(
     let document = match path.trim_start_matches("/repos/acme/infra") {
         "" => json!({ "id": 1, "default_branch": "main", "permissions": { "push": true } }),
         "/user" => json!({ "id": 1, "login": "signalbox" }),
-        "/pulls" => json!(pulls),
+        "/pulls" => Value::from_iter(pulls.into_iter().filter(|pull| pull["state"] == "open")),
         "/pulls/1" => json!(pulls.first()),
         "/issues/1/comments" if method == Method::GET => json!([]),
         path if path.starts_with("/issues/") => json!({ "id": 1 }),

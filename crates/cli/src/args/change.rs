@@ -91,8 +91,8 @@ pub(crate) struct PartArgs {
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ChangeArg {
-    /// A change ID, `latest`, or the ID prefix or commit of one of the last 100 changes. `waiting`, `failed` and `drifted` select each
-    /// workspace's current such run, across changes
+    /// A change ID, `latest`, a pull request's number or URL, or the ID prefix or commit of one of the last 100 changes. A merged pull
+    /// request means its rollout. `waiting`, `failed` and `drifted` select each workspace's current such run, across changes
     #[arg(value_name = "CHANGE", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     pub(crate) change: String,
 }

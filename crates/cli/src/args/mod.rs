@@ -125,8 +125,8 @@ pub enum Command {
     ///
     /// The link works once, and expires after ten minutes.
     Open {
-        /// The workspace or the run ID whose page the link opens. Default: the home page
-        #[arg(value_name = "WORKSPACE|RUN", add = ArgValueCompleter::new(complete::workspaces))]
+        /// The page that the link opens: a workspace, the ID of a run or a change, or a pull request's number or URL. Default: the home page
+        #[arg(value_name = "WORKSPACE|RUN|CHANGE", add = ArgValueCompleter::new(complete::workspaces))]
         target: Option<String>,
     },
     /// Show what waits for you, what is running, and what is broken

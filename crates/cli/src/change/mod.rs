@@ -8,12 +8,13 @@ pub mod start;
 mod wake;
 
 use client::Decision;
-use lifecycle::id::ChangeId;
+use lifecycle::id::{ChangeId, RunId};
 
 use crate::args::change::{ChangeArg, ChangeCommand};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::names::LATEST;
+use crate::pull_request::{self, SHORT_COMMIT};
 use crate::review::View;
 use crate::{names, terminal};
 
@@ -29,17 +30,22 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
                 .map(|()| Exit::Success)
         }
         ChangeCommand::Confirm { decision, include, shown, follow } => {
-            let id = resolve(&decision.change, context).await?;
+            let meant = &decision.change.change;
+            let pull_request = pull_request::Named::parse(meant);
+            let id = match &pull_request {
+                Some(named) => rollout_of(named, context).await?,
+                None => resolve(&decision.change, context).await?,
+            };
             let change = show::fetch(&id, &View::default(), context).await?;
-            if decision.change.change == LATEST && change.runs.iter().all(|run| run.standing.token.is_empty())
-            {
+            if meant == LATEST && change.runs.iter().all(|run| run.standing.token.is_empty()) {
                 return Err(nothing_waits(&id, context).await?);
             }
-            if decision.change.change == LATEST
+            // A later push takes over the rollout of a pull request.
+            if (meant == LATEST || pull_request.is_some())
                 && shown.is_none()
                 && (decision.yes || !context.output.can_prompt)
             {
-                return Err(names::latest_is_unsure(&id, &format!("signalbox change confirm {id}")));
+                return Err(names::is_unsure(meant, &id, &format!("signalbox change confirm {id}")));
             }
             let selected =
                 decide::plans_to_confirm(&change, &decision.only, &include, shown, context.output)?;
@@ -114,6 +120,15 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
         }
         ChangeCommand::Undo { part, follow } => {
             let meant = &part.change.change;
+            if let Some(named) = pull_request::Named::parse(meant) {
+                let id = rollout_of(&named, context).await?;
+                return Err(Failure::refused(
+                    "an undo takes back a whole push, which can contain other pull requests; nothing was undone",
+                    format!(
+                        "review it with `signalbox change show {id}`, then pass the ID: signalbox change undo {id}"
+                    ),
+                ));
+            }
             let id = resolve(&part.change, context).await?;
             if !meant.starts_with("chg-") && is_undo(&id, context).await? {
                 return Err(names::names_an_undo(meant, &id, &format!("signalbox change undo {id}")));
@@ -153,14 +168,32 @@ async fn nothing_waits(latest: &str, context: &Context) -> Result<Failure, Failu
     ))
 }
 
-async fn resolve(ChangeArg { change: name }: &ChangeArg, context: &Context) -> Result<String, Failure> {
-    if name.parse::<ChangeId>().is_ok() || names::SELECTORS.contains(&name.as_str()) {
-        return Ok(name.clone());
+async fn rollout_of(pull_request: &pull_request::Named, context: &Context) -> Result<String, Failure> {
+    let chosen = pull_request.resolve(context).await?;
+    chosen.is_rollout.then_some(chosen.id).ok_or_else(|| {
+        Failure::refused(
+            "the plans of a pull request are never applied",
+            "its rollout starts with the merge; use this command after that",
+        )
+    })
+}
+
+async fn resolve(argument: &ChangeArg, context: &Context) -> Result<String, Failure> {
+    id_of(&argument.change, context).await
+}
+
+/// Resolves what a user calls a change to what the API calls it.
+pub(crate) async fn id_of(name: &str, context: &Context) -> Result<String, Failure> {
+    let is_run_list = name.split(',').all(|id| id.parse::<RunId>().is_ok());
+    if name.parse::<ChangeId>().is_ok() || is_run_list || names::SELECTORS.contains(&name) {
+        return Ok(name.to_owned());
+    }
+    if let Some(named) = pull_request::Named::parse(name) {
+        return Ok(named.resolve(context).await?.id);
     }
     let is_latest = name == LATEST;
     let mut found = context.client.list_changes(1, if is_latest { 1 } else { 100 }).await?.changes;
-    // A shorter prefix could be a pull request's number.
-    let is_commit = |sha: &String| name.len() >= 7 && sha.starts_with(name);
+    let is_commit = |sha: &String| name.len() >= SHORT_COMMIT && sha.starts_with(name);
     found.retain(|change| {
         is_latest || change.id.starts_with(name) || change.commit.as_ref().is_some_and(is_commit)
     });

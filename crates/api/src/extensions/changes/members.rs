@@ -6,6 +6,7 @@ use lifecycle::id::{OrganizationId, WorkspaceId};
 use lifecycle::status::{Finding, Status};
 use store::{ChangeOutline, Run, Workspace};
 
+use super::kept;
 use crate::jsonapi::{ApiError, Result};
 use crate::operation::InChange;
 use crate::reader::Reader;
@@ -24,7 +25,7 @@ pub(super) async fn of(InChange { reader, organization, id, .. }: &InChange) -> 
     let store = reader.api.store();
     let (outline, mut runs) = match id {
         Selection::Change(id) => {
-            let found = store.change_with_runs(*id, &reader.user.visible(*organization)).await?;
+            let found = Box::pin(kept::change_with_runs(reader, *organization, *id)).await?;
             found.map_or((None, Vec::new()), |(outline, runs)| (Some(outline), runs))
         }
         Selection::Waiting => {

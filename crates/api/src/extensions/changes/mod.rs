@@ -2,7 +2,9 @@
 
 mod decide;
 mod groups;
+mod kept;
 mod members;
+mod pull_requests;
 mod read;
 mod rows;
 mod undo;
@@ -53,6 +55,10 @@ pub(super) fn operations() -> Vec<Operation> {
             .unaudited(EACH)
             .conflicts()
             .to(undo::queue),
+        get("/api/signalbox/v1/organizations/{organization}/pull-requests", Visible)
+            .summary("Finds the pull requests with a number, and their changes.")
+            .parameters(&pull_requests::PARAMETERS)
+            .to(pull_requests::find),
         get("/api/signalbox/v1/organizations/{organization}/dependencies", Visible)
             .summary("Lists the workspaces in dependency order.")
             .parameters(&read::DEPENDENCY_PARAMETERS)

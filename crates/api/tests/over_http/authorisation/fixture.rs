@@ -218,6 +218,7 @@ impl Fixture {
             ("name", "network".to_owned()),
             ("change", store::change_id(&[]).to_string()),
             ("address", "data.a.b".to_owned()),
+            ("number", "1".to_owned()),
             ("q", "engine".to_owned()),
             ("workspace", workspace.to_string()),
             ("project", project.clone()),
