@@ -16,6 +16,7 @@ use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
 use super::super::next_steps::next_steps;
 use super::super::{progress, terminal};
+use super::first_plan::FirstPlanNotice;
 use super::log_order::{LogOrder, Next};
 use super::prompt::{Decision, Input, LineReader, Question};
 use super::{Options, PromptMode, View, connection_lost_message};
@@ -37,6 +38,7 @@ pub(super) struct Driver<'a> {
     run: Option<Run>,
     runs: Updates<Run>,
     log: Option<(Stage, Updates<LogChunk>)>,
+    notice: FirstPlanNotice,
     /// Polled only while a terminal shows the apply log.
     progress: BoxStream<'a, Option<ApplyProgress>>,
     connected: bool,
@@ -71,6 +73,7 @@ impl<'a> Driver<'a> {
             run: None,
             runs: context.client.follow_run(id),
             log: None,
+            notice: FirstPlanNotice::default(),
             progress: poll_progress(&context.client, id),
             connected: true,
             cancel_reported: false,
@@ -104,6 +107,7 @@ impl<'a> Driver<'a> {
                 Event::Log(stage, Some(update)) => self.log_update(stage, update?, view)?,
                 Event::Log(stage, None) => {
                     self.log = None;
+                    show_plan_log(&self.notice.take_fragment(), view)?;
                     view.log_end(stage)?;
                 }
                 Event::Answer(answer) => self.answered(answer, view).await?,
@@ -152,7 +156,12 @@ impl<'a> Driver<'a> {
                 view.note(&format!("  {}", terminal::line(&sentence)));
             }
         }
-        match self.log_order.next(&run) {
+        let next = self.log_order.next(&run);
+        // The run has gone on without a step that would have had the warning.
+        if matches!(next, Next::Log(Stage::Apply) | Next::Done) {
+            show_plan_log(&self.notice.take(), view)?;
+        }
+        match next {
             Next::Log(stage) => {
                 self.log = Some((stage, self.context.client.follow_log(self.id, stage, 0)));
                 Ok(None)
@@ -193,6 +202,10 @@ impl<'a> Driver<'a> {
             Waiting::No | Waiting::Reported(_) | Waiting::Settling(_) | Waiting::Prompted(..) => {}
         }
         self.waiting = Waiting::Reported(run.signalbox.state.clone());
+        let notice = self.notice.take();
+        if run.next_step().warnings.is_empty() {
+            show_plan_log(&notice, view)?;
+        }
         if self.review.is_none() {
             // The summary is optional, because the log has the same information.
             self.review = self.context.client.review(self.id).await.ok().flatten();
@@ -316,7 +329,11 @@ impl<'a> Driver<'a> {
         match update {
             Update::New(chunk) => {
                 self.on_connect(view);
-                view.log(stage, &chunk.bytes)?;
+                if stage == Stage::Plan && !self.context.output.json {
+                    show_plan_log(&self.notice.push(&chunk.bytes), view)?;
+                } else {
+                    view.log(stage, &chunk.bytes)?;
+                }
             }
             Update::Interrupted(why) => self.on_disconnect(&why, view),
         }
@@ -355,6 +372,10 @@ impl<'a> Driver<'a> {
             () = tokio::time::sleep_until(settled.unwrap_or_else(Instant::now)), if settled.is_some() => Event::Settled,
         }
     }
+}
+
+fn show_plan_log(bytes: &[u8], view: &mut dyn View) -> Result<(), Failure> {
+    if bytes.is_empty() { Ok(()) } else { view.log(Stage::Plan, bytes) }
 }
 
 /// An input to the event loop.

@@ -3,6 +3,7 @@
 //! `LogOrder` selects the next log, a `View` displays it, and the driver connects the two.
 
 mod driver;
+mod first_plan;
 mod human;
 mod json;
 mod log_order;
