@@ -367,6 +367,8 @@ workspace "network-prod" {
 #  count      = 1
 #  actions    = ["delete"] # or "create", "update"
 #  addresses  = ["*aws_db_*"]
+#
+#  forge_reviews = true # a review of the pull request can count as an approval
 #}
 
 # No apply starts in the minutes of `cron`, between `from` and `until`. Set any of the three.

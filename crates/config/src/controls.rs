@@ -17,6 +17,8 @@ pub struct ApprovalConfig {
     pub teams: Vec<String>,
     /// The number of people other than the authors.
     pub count: usize,
+    /// Whether a review of the pull request can count as an approval.
+    pub forge_reviews: bool,
     /// The plans that it applies to.
     pub filter: ChangeFilter,
     /// The teams whose members may override it. Empty by default.

@@ -443,6 +443,11 @@ pub(crate) const APPROVAL: Schema = Schema {
             "Whose approvals count",
         ),
         entry("count", "1").doc("1–20", "`1`", "The number of people other than the authors"),
+        entry("forge_reviews", "true").doc(
+            "bool",
+            "`false`",
+            "A [review of the pull request](../guides/approvals-and-freezes.md#approve-in-the-pull-request) can count as an approval",
+        ),
         entry("actions", "[\"delete\"]").doc(
             "`\"create\"`, `\"update\"`, `\"delete\"`",
             "all",

@@ -118,10 +118,16 @@ impl WatcherPort {
     /// What would keep the plans of pull requests from being applied if they were merged now.
     pub fn controls_after_merge<'a>(
         &'a self,
+        repository: &'a crate::repositories::Repository,
         runs: &'a [RunId],
         roots: &'a watcher_rules::discovery::Proposals,
-    ) -> Reply<'a, HashMap<RunId, watcher_rules::Forecast>> {
-        Box::pin(self.context.controls_after_merge(runs, roots))
+    ) -> Reply<'a, HashMap<RunId, (watcher_rules::Forecast, Vec<watcher_rules::reviews::Needed>)>> {
+        Box::pin(self.context.controls_after_merge(repository, runs, roots))
+    }
+
+    /// Records who can now approve by a review in the repository's workspaces.
+    pub fn note_reviewers<'a>(&'a self, repository: &'a crate::repositories::Repository) -> Reply<'a, ()> {
+        Box::pin(self.context.note_reviewers(repository))
     }
 
     /// Whether a user's override of this requirement counts for the run.
@@ -178,9 +184,14 @@ impl WatcherPort {
         Box::pin(crate::logs::log::tail(&self.context, run, lifecycle::Stage::Plan))
     }
 
-    /// Masks texts about a run before they are sent to a forge.
-    pub fn mask_for_forge<'a>(&'a self, run: &'a Run, texts: Vec<&'a mut String>) -> Reply<'a, ()> {
-        Box::pin(self.context.mask_for_forge(run, texts))
+    /// The mask for what is sent to a forge about a run.
+    pub fn mask_for_forge<'a>(&'a self, run: &'a Run) -> Reply<'a, crate::ForgeMask> {
+        Box::pin(self.context.mask_for_forge(run))
+    }
+
+    /// The results of the run's hooks, run tasks and policies, masked with its secrets.
+    pub fn checks<'a>(&'a self, run: &'a Run) -> Reply<'a, Vec<checks::Check>> {
+        Box::pin(async move { Ok(crate::check_results::of(self.store(), &[run]).await?.concat()) })
     }
 
     /// Builds the notification deliveries for a journal entry.

@@ -60,6 +60,13 @@ pub(crate) struct Page<T> {
     is_enough: bool,
 }
 
+impl<T> Page<T> {
+    /// A whole list that cannot be revalidated.
+    pub(crate) const fn only(items: Vec<T>) -> Self {
+        Self { length: items.len(), items, etag: None, has_next: false, is_enough: false }
+    }
+}
+
 impl Client {
     pub(crate) fn new(
         connection: &Connection,
@@ -85,6 +92,10 @@ impl Client {
 
     pub(crate) fn write_delay(&self, allowance: usize) -> Duration {
         self.transport.quota.write_delay(allowance)
+    }
+
+    pub(crate) fn forge_time(&self) -> Option<jiff::Timestamp> {
+        self.transport.clock.latest()
     }
 
     /// Whether the forge commits with this address what users do in its web interface.

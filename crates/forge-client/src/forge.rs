@@ -1,6 +1,6 @@
 //! The operations on a repository, for any forge.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -9,6 +9,7 @@ use reqwest::header::HeaderValue;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
+use tokio::time::Instant;
 use vcs_types::{Connection, Outcome, Pipeline, Secret, StatusState};
 use webhooks::EgressPolicy;
 
@@ -18,9 +19,16 @@ use crate::documents::{
     Comment, Contributors, Permissions, PullRequest, PullRequestState, RecentPipelines, Status, Writing,
 };
 use crate::error::{Error, or_absent};
-use crate::recent::Recent;
+use crate::recent::{LIFETIME, Recent};
+use crate::reviews::{self, Review};
 use crate::tokens::Purpose;
 use crate::transport::Request;
+
+/// How many pull requests have their last list of reviews kept.
+const MAX_REVIEWED: usize = 100;
+
+/// The last list of a pull request's reviews, or the failure to read it, with its time.
+type LastReviews = Result<Vec<Page<Review>>, (Instant, Error)>;
 
 /// One repository on a forge.
 #[derive(Debug)]
@@ -34,6 +42,7 @@ pub struct Forge {
     comments: Mutex<(Timestamp, Vec<Page<Comment>>)>,
     /// The ETag of the repository's last document, and whether that called it private.
     visibility: Mutex<Option<(HeaderValue, bool)>>,
+    reviews: Mutex<BTreeMap<u64, LastReviews>>,
     contributors: Recent<Option<Contributors>>,
     accounts: Recent<Option<i64>>,
 }
@@ -58,6 +67,7 @@ impl Forge {
             open: Mutex::default(),
             comments: Mutex::default(),
             visibility: Mutex::default(),
+            reviews: Mutex::default(),
             contributors: Recent::default(),
             accounts: Recent::default(),
         }
@@ -146,6 +156,28 @@ impl Forge {
     /// The contributors of the pull request that was merged as this commit. `None` for a direct push.
     pub async fn contributors(&self, commit: &str) -> Result<Option<Contributors>, Error> {
         self.contributors.get(commit, self.dialect.contributors(&self.client, commit)).await
+    }
+
+    /// Each account's last review of a pull request, as of now. GitHub charges nothing while they are unchanged.
+    pub async fn reviews(&self, number: u64) -> Result<Vec<Review>, Error> {
+        // The runs of a wide merge take turns, so that only the first is charged, and share a failure.
+        let mut last = self.reviews.lock().await;
+        let known = match last.get(&number) {
+            Some(Ok(pages)) => pages.as_slice(),
+            Some(Err((at, error))) if at.elapsed() < LIFETIME => return Err(error.clone()),
+            _ => &[],
+        };
+        let pages = self.dialect.reviews(&self.client, number, known).await;
+        if last.len() >= MAX_REVIEWED {
+            last.clear();
+        }
+        last.insert(number, pages.clone().map_err(|error| (Instant::now(), error)));
+        Ok(reviews::latest(pages?.into_iter().flat_map(|page| page.items).collect()))
+    }
+
+    /// The latest time that the forge's clock can show now. `None` until it has answered a request.
+    pub fn time(&self) -> Option<Timestamp> {
+        self.client.forge_time()
     }
 
     /// The ID of the account that has this login now.

@@ -10,6 +10,7 @@
 //! A request is repeated here only with a GitHub App's new token, or at a renamed repository's new path.
 
 mod client;
+mod clock;
 mod dialects;
 mod documents;
 mod error;
@@ -17,6 +18,7 @@ mod forge;
 mod graphql;
 mod quota;
 mod recent;
+mod reviews;
 mod tokens;
 mod transport;
 
@@ -26,3 +28,4 @@ pub use documents::{
 };
 pub use error::Error;
 pub use forge::Forge;
+pub use reviews::{Review, Verdict};

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use crate::error::Error;
 
-const LIFETIME: Duration = Duration::from_secs(8);
+pub(crate) const LIFETIME: Duration = Duration::from_secs(8);
 
 /// The results of the last few seconds, by key.
 #[derive(Debug, Default)]

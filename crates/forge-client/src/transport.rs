@@ -8,10 +8,12 @@ use reqwest::header::{ACCEPT, ETAG, HeaderMap, HeaderValue, IF_NONE_MATCH, LINK,
 use reqwest::{Method, StatusCode, redirect};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use tokio::time::Instant;
 use url::Url;
 use vcs_types::Secret;
 use webhooks::EgressPolicy;
 
+use crate::clock::Clock;
 use crate::error::Error;
 use crate::graphql;
 use crate::quota::{Cost, Limit, Quota};
@@ -27,6 +29,7 @@ pub(crate) struct Transport {
     /// The API's base URL, with a trailing slash.
     base: String,
     pub(crate) quota: Arc<Quota>,
+    pub(crate) clock: Clock,
 }
 
 #[derive(Clone, Copy)]
@@ -93,12 +96,12 @@ impl Transport {
             }
         });
         let base = format!("{}/", base.as_str().trim_end_matches('/'));
-        Self { http: http.map_err(unreachable), base, quota }
+        Self { http: http.map_err(unreachable), base, quota, clock: Clock::default() }
     }
 
     /// Returns a transport that shares this connection pool, but uses another quota.
     pub(crate) fn with_quota(&self, quota: Arc<Quota>) -> Self {
-        Self { http: self.http.clone(), base: self.base.clone(), quota }
+        Self { http: self.http.clone(), base: self.base.clone(), quota, clock: Clock::default() }
     }
 
     /// `path` is already percent-encoded, and may have a query.
@@ -164,6 +167,7 @@ impl Transport {
     }
 
     async fn receive(&self, request: reqwest::RequestBuilder) -> Result<Response, Error> {
+        let sent_at = Instant::now();
         let mut response = request.send().await.map_err(unreachable)?;
         let (status, headers, mut body) = (response.status(), response.headers().clone(), Vec::new());
         while let Some(chunk) = response.chunk().await.map_err(unreachable)? {
@@ -176,6 +180,12 @@ impl Transport {
             }
         }
         let (response, now) = (Response { status, headers, body, moved_to: None }, Timestamp::now());
+        // An error page may be a proxy's.
+        if let Some(date) =
+            response.header("date").filter(|_| status.is_success() || response.is_unmodified())
+        {
+            self.clock.observe(date, sent_at);
+        }
         if !status.is_success()
             && let Some(limit) = Limit::read(status.as_u16(), &response.headers, &response.explanation(), now)
         {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::confirmation::Reason;
 use crate::requirement::Author;
 pub use crate::requirement::{Authors, Contributions, Requirement, Tally};
+use crate::reviews::{Reviews, Withdrawals};
 
 /// What users have decided about a plan. It is stored with the plan, so it never covers another one.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,6 +17,12 @@ pub struct Approvals {
     pub authors: Option<Contributions>,
     /// At most one for each principal, oldest first.
     pub confirmations: Vec<Confirmation>,
+    /// The reviews of its pull requests. One can count as an approval, but is no confirmation.
+    #[serde(skip_serializing_if = "Reviews::is_empty")]
+    pub reviews: Reviews,
+    /// The reviews that were withdrawn from this plan.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub withdrawn_reviews: Withdrawals,
     /// The names of the freezes that are overridden, each with the user who did so.
     pub overridden: BTreeMap<String, String>,
     /// The same for rules.
@@ -73,7 +80,7 @@ pub enum Change {
     Require(String),
     /// Fails unless exactly these principals have confirmed, in this order.
     Follow(Vec<String>),
-    /// Removes this principal's confirmation and overrides. Fails without a confirmation.
+    /// Removes this principal's confirmation, review and overrides. Fails without a confirmation or a review.
     Withdraw(String),
     /// Records that a user has overridden freezes and rules.
     Override {
@@ -94,6 +101,8 @@ pub enum Change {
     OverrideFetch(String),
     /// Replaces the authors.
     Authors(Contributions),
+    /// Replaces the reviews.
+    Reviews(Reviews),
     /// Asks for the plan to be repeated, for this reason.
     Repeat(String),
 }
@@ -109,12 +118,18 @@ impl Approvals {
         self.confirmations.iter().any(|one| one.by == by)
     }
 
+    /// Whether this principal has a confirmation or an approving review.
+    pub fn can_be_withdrawn_by(&self, by: &str) -> bool {
+        self.is_confirmed_by(by) || !self.reviews.approvals_by(by).is_subset(&self.withdrawn_reviews)
+    }
+
     /// Returns the record after these changes, or `None` if one of them fails.
     pub fn after(&self, changes: &[Change]) -> Option<Self> {
         let mut all = self.clone();
         for change in changes.iter().cloned() {
             match change {
-                Change::Require(by) | Change::Withdraw(by) if !all.is_confirmed_by(&by) => return None,
+                Change::Require(by) if !all.is_confirmed_by(&by) => return None,
+                Change::Withdraw(by) if !all.can_be_withdrawn_by(&by) => return None,
                 Change::Follow(earlier) if !all.confirmations.iter().map(|one| &one.by).eq(&earlier) => {
                     return None;
                 }
@@ -144,16 +159,18 @@ impl Approvals {
                 }
                 Change::OverrideFetch(by) => all.fetch_overridden_by = Some(by),
                 Change::Authors(authors) => all.authors = Some(authors),
+                Change::Reviews(reviews) => all.reviews = reviews,
                 Change::Repeat(cause) => all.repeated_because = Some(cause),
             }
         }
         Some(all)
     }
 
-    /// Removes a principal's confirmation and overrides. Returns whether there were any.
+    /// Removes a principal's confirmation, review and overrides. Returns whether there were any.
     pub fn forget(&mut self, by: &str) -> bool {
         let before = self.clone();
         self.confirmations.retain(|one| one.by != by);
+        self.withdrawn_reviews.extend(self.reviews.approvals_by(by));
         self.overridden.retain(|_, user| user != by);
         self.overridden_rules.retain(|_, user| user != by);
         self.fetch_overridden_by.take_if(|user| user == by);
@@ -164,12 +181,16 @@ impl Approvals {
     pub fn relabel(&mut self, name: &str, label: &str) {
         let overrides = self.overridden.values_mut().chain(self.overridden_rules.values_mut());
         let all = self.confirmations.iter_mut().map(|one| &mut one.by).chain(overrides);
+        let all = all.chain(self.reviews.all.iter_mut().flat_map(|one| &mut one.user));
         all.chain(&mut self.fetch_overridden_by).filter(|by| *by == name).for_each(|by| label.clone_into(by));
-        for authors in self.authors.iter_mut().flat_map(|authors| &mut authors.all) {
-            if authors.users.remove(name) {
-                authors.users.insert(label.to_owned());
+        let authors = self.authors.iter_mut().flat_map(|authors| &mut authors.all).map(|one| &mut one.users);
+        for users in authors.chain([&mut self.reviews.counted]) {
+            if users.remove(name) {
+                users.insert(label.to_owned());
             }
         }
+        let withdrawn = Vec::from_iter(self.withdrawn_reviews.extract_if(.., |(by, _)| by == name));
+        self.withdrawn_reviews.extend(withdrawn.into_iter().map(|(_, number)| (label.to_owned(), number)));
     }
 
     /// Takes over the confirmations of an earlier, matching plan.
@@ -194,7 +215,10 @@ impl Requirement {
     pub fn tally(&self, approvals: &Approvals) -> Tally {
         let counting =
             approvals.confirmations.iter().filter(|one| one.rules.get(self.name()) != Some(&false));
-        self.count(counting.map(|one| &one.by), approvals.overridden_rules.get(self.name()).cloned())
+        let reviews = approvals.reviews.all.iter().filter(|_| self.takes_reviews());
+        let reviewers = reviews.filter_map(|one| one.counts_for(self, &approvals.withdrawn_reviews).ok());
+        let overridden_by = approvals.overridden_rules.get(self.name()).cloned();
+        self.count(counting.map(|one| &one.by).chain(reviewers), overridden_by)
     }
 }
 

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::approvals::{Approvals, Requirement, Tally};
 use crate::confirmation::Reason;
+use crate::reviews::{Flaw, Review};
 
 /// A plan that has waited for a freeze is repeated if it is older than this.
 pub const MAX_FROZEN_PLAN_AGE: SignedDuration = SignedDuration::from_hours(24);
@@ -76,7 +77,26 @@ impl Controls {
         self.requirements.iter().map(|requirement| {
             let mut current = approvals.clone();
             current.confirmations.retain(|one| self.warnings.iter().all(|warning| one.covers(warning)));
+            current.reviews.all.retain(|_| self.warnings.is_empty());
             requirement.tally(&current)
+        })
+    }
+
+    /// Whether a review on the forge can count for one of the rules.
+    pub fn takes_reviews(&self) -> bool {
+        self.requirements.iter().any(Requirement::takes_reviews)
+    }
+
+    /// Each review, and whether it counts for any rule. Empty unless a rule takes reviews.
+    pub fn reviews<'a>(
+        &'a self,
+        approvals: &'a Approvals,
+    ) -> impl Iterator<Item = (&'a Review, Result<(), Flaw>)> {
+        approvals.reviews.all.iter().filter_map(|review| {
+            let rules = self.requirements.iter().filter(|rule| rule.takes_reviews());
+            let best =
+                rules.map(|rule| review.counts_for(rule, &approvals.withdrawn_reviews).map(drop)).min()?;
+            Some((review, best.and(if self.warnings.is_empty() { Ok(()) } else { Err(Flaw::Warning) })))
         })
     }
 

@@ -85,12 +85,29 @@ pub struct Requirement {
     count: usize,
     members: BTreeSet<String>,
     authors: Vec<Author>,
+    takes_reviews: bool,
 }
 
 impl Requirement {
     /// `members` are the people of the rule's teams who may apply in the workspace.
     pub fn new(rule: &str, count: usize, members: BTreeSet<String>, contributions: &[Authors]) -> Self {
-        Self { rule: rule.to_owned(), count, members, authors: Author::among(contributions) }
+        let authors = Author::among(contributions);
+        Self { rule: rule.to_owned(), count, members, authors, takes_reviews: false }
+    }
+
+    /// Sets whether a review on the forge can count as an approval.
+    #[must_use]
+    pub fn taking_reviews(self, takes_reviews: bool) -> Self {
+        Self { takes_reviews, ..self }
+    }
+
+    /// Whether a review on the forge can count as an approval.
+    pub const fn takes_reviews(&self) -> bool {
+        self.takes_reviews
+    }
+
+    pub(crate) fn has_author(&self, user: &str) -> bool {
+        self.authors.iter().any(|author| author.is(user))
     }
 
     /// The rule's name.

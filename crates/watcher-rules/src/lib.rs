@@ -35,6 +35,7 @@ mod pull_requests;
 mod pushes;
 mod records;
 pub mod releases;
+pub mod reviews;
 pub mod stacks;
 pub mod statuses;
 mod trust;

@@ -13,6 +13,7 @@ use crate::failure::depends_on_inputs;
 use crate::records::{
     Entry, Failure as Excusable, Flagged, Followed, Forecast, Hold, Merge, Progress, Provisional, PullRequest,
 };
+use crate::reviews::ReviewNews;
 use crate::wait::Wait;
 
 const MATCHES_REVIEW: &str = "matches the reviewed plan";
@@ -38,6 +39,7 @@ impl Followed {
             waiver: None,
             dataflow: None,
             wait: None,
+            reviews: None,
         }
     }
 
@@ -60,6 +62,7 @@ impl Followed {
             Some(with_wait(run, readiness, &plan.in_one_line()).description)
         });
         self.wait = run.zip(readiness).and_then(|(run, readiness)| Wait::of(run, readiness)).map(Box::new);
+        self.reviews = run.and_then(|run| ReviewNews::of(run, readiness)).map(Box::new);
         self.has_changes =
             run.and_then(|run| run.plan.as_ref()).is_some_and(|plan| self.ended && plan.has_changes);
         self.is_applied = run.is_some_and(|run| run.state == State::Applied);
@@ -296,8 +299,8 @@ fn of_run(run: &Run, changes: &str) -> Outcome {
             Outcome::new(Failure, "The policy check failed")
         }
         State::PlanErrored(Stage::Tasks) => Outcome::new(Failure, "A run task failed"),
-        State::PlanErrored(_) => Outcome::new(Failure, "The plan failed"),
-        State::ApplyErrored => Outcome::new(Failure, "The apply failed"),
+        State::PlanErrored(_) => Outcome::new(Failure, crate::failure::words(run.error.as_deref(), "plan")),
+        State::ApplyErrored => Outcome::new(Failure, crate::failure::words(run.error.as_deref(), "apply")),
         State::Discarded(Stage::Pending) => Outcome::new(Canceled, "Discarded before it started"),
         State::Discarded(_) => Outcome::new(Canceled, "Discarded"),
         State::Canceled(_) if run.was_withdrawn() => Outcome::new(Canceled, "Discarded"),

@@ -337,6 +337,7 @@ impl PullRequest {
                 stamp: entry.stamp,
                 has_old_settings: entry.has_old_settings,
                 forecast: entry.forecast,
+                approvals: entry.approvals.clone(),
                 ..Entry::new(&entry.workspace, Progress::Started(plan.clone()))
             };
             Some((*id, kept))

@@ -11,6 +11,7 @@ use vcs_types::{Outcome, StatusState, Tip};
 
 use crate::dataflow::Dataflow;
 use crate::discovery::Proposals;
+use crate::reviews::{Needed, ReviewNews};
 use crate::wait::{Decision, Wait};
 
 /// A run's last observed status, which outlives the run's own record.
@@ -50,6 +51,9 @@ pub struct Followed {
     /// What the run waits for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait: Option<Box<Wait>>,
+    /// How the reviews of its pull requests count.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reviews: Option<Box<ReviewNews>>,
 }
 
 /// A failure that need not block a pull request.
@@ -318,6 +322,9 @@ pub struct Entry {
     /// What the plan would wait for after the merge.
     #[serde(default)]
     pub forecast: Forecast,
+    /// The approvals that it would need.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub approvals: Vec<Needed>,
     /// The earlier head that the current plan was made for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept_from: Option<String>,
@@ -373,6 +380,7 @@ impl Entry {
             provisional: None,
             has_unapplied_base: false,
             forecast: Forecast::default(),
+            approvals: Vec::new(),
             kept_from: None,
             stamp: None,
             has_old_settings: false,
@@ -391,6 +399,14 @@ impl Entry {
     pub fn wait(&self) -> Option<&Wait> {
         match &self.progress {
             Progress::Started(followed) => followed.wait.as_deref(),
+            _ => None,
+        }
+    }
+
+    /// How the reviews count for the run.
+    pub fn review_news(&self) -> Option<&ReviewNews> {
+        match &self.progress {
+            Progress::Started(followed) => followed.reviews.as_deref(),
             _ => None,
         }
     }
@@ -515,6 +531,8 @@ impl PullRequest {
         json.extend(
             self.applies.values().filter(|entry| entry.is_undone).flat_map(|entry| entry.workspace.bytes()),
         );
+        let needed = self.plans.values().flat_map(|entry| &entry.approvals);
+        json.extend(needed.flat_map(|needed| serde_json::to_vec(needed).unwrap_or_default()));
         Digest::of(&json)
     }
 

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use authz::Authorizer;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use store::Change;
 use tokio::sync::Semaphore;
@@ -29,6 +30,8 @@ pub(crate) struct AutomationState {
     repositories: HashMap<String, (Arc<Live>, AbortHandle)>,
     fetch_permits: Arc<Semaphore>,
     sweeper: Sweeper,
+    /// The permissions at the last tick.
+    authorizer: Arc<Authorizer>,
 }
 
 pub(crate) enum AutomationMessage {
@@ -56,6 +59,7 @@ impl Actor for Automation {
         myself.send_interval(SWEEP_EVERY, || AutomationMessage::Sweep);
         let fetch_permits = Arc::new(Semaphore::new(context.config().server.max_concurrent_fetches));
         Ok(AutomationState {
+            authorizer: context.authorizer(),
             watcher,
             tasks,
             repositories: HashMap::new(),
@@ -78,7 +82,10 @@ impl Actor for Automation {
             }
         }
         let handled = match message {
-            AutomationMessage::Tick => state.start_and_stop_tasks().await,
+            AutomationMessage::Tick => {
+                state.report_permissions();
+                state.start_and_stop_tasks().await
+            }
             AutomationMessage::Sweep => {
                 // Organizations can be renamed, or change their execution mode.
                 state.watcher.context.repositories().invalidate();
@@ -93,6 +100,16 @@ impl Actor for Automation {
 }
 
 impl AutomationState {
+    /// A review counts only if its user could approve at the time, so a change of that must not wait for the next poll.
+    fn report_permissions(&mut self) {
+        let context = &self.watcher.context;
+        let before = std::mem::replace(&mut self.authorizer, context.authorizer());
+        let mut rules = [&before, &self.authorizer].into_iter().flat_map(|one| one.config.approvals.values());
+        if !Arc::ptr_eq(&before, &self.authorizer) && rules.any(|rule| rule.forge_reviews) {
+            self.repositories.values().for_each(|(live, _)| live.report.notify_one());
+        }
+    }
+
     async fn start_and_stop_tasks(&mut self) -> Result<(), store::Error> {
         let registry = self.watcher.context.repositories().registry().await?;
         self.repositories.retain(|key, (live, task)| {

@@ -30,6 +30,7 @@ impl PullRequests<'_> {
         let (store, key) = (self.context.store(), &self.repository.key);
         let (ranges, last_read) = &mut *self.repository.live.pull_requests.lock().await;
         last_read.begin_pass();
+        self.context.note_reviewers(self.repository).await?;
         // The pushes and roots of these refs have been recorded.
         let recording = self.repository.live.cursors.lock().await;
         let refs = self.repository.live.refs();
@@ -224,10 +225,10 @@ impl PullRequests<'_> {
         let planned = Vec::from_iter(
             record.plans.values().filter(|_| is_open).filter_map(|entry| entry.progress.run()),
         );
-        let forecasts = self.context.controls_after_merge(&planned, &record.roots).await?;
+        let forecasts = self.context.controls_after_merge(self.repository, &planned, &record.roots).await?;
         for entry in record.plans.values_mut() {
-            entry.forecast =
-                entry.progress.run().and_then(|run| forecasts.get(&run).copied()).unwrap_or_default();
+            (entry.forecast, entry.approvals) =
+                entry.progress.run().and_then(|run| forecasts.get(&run).cloned()).unwrap_or_default();
         }
         for entry in record.plans.values_mut() {
             let Progress::Started(plan @ Followed { ended: true, .. }) = &mut entry.progress else {

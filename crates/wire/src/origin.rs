@@ -19,8 +19,10 @@ pub struct RunOrigin {
     pub commit_url: Option<String>,
     /// The users that an approval rule counts as authors. Without a rule, the author of the pull request or the commit.
     pub authors: Vec<String>,
-    /// Everyone who has confirmed the plan.
+    /// Everyone who has confirmed the plan, or whose review counted for its apply.
     pub approvers: Vec<String>,
+    /// Those who have reviewed the pull requests that the run puts into effect.
+    pub reviewers: Vec<Reviewer>,
     /// The users who have overridden a freeze or an approval rule.
     pub overridden_by: Vec<String>,
     /// Whether the apply started without a confirmation.
@@ -29,7 +31,30 @@ pub struct RunOrigin {
     pub engine: String,
 }
 
+/// Someone who has reviewed a pull request on its forge.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "kebab-case")]
+pub struct Reviewer {
+    /// The account's name on the forge.
+    pub login: String,
+    /// The user that the account is linked to.
+    pub user: Option<String>,
+    /// `approved`, `requested changes` or `dismissed`.
+    pub verdict: String,
+    /// Why the approval cannot count for a rule with `forge_reviews`, if that is settled.
+    pub void_because: Option<String>,
+}
+
 impl RunOrigin {
+    /// Who has reviewed, such as `bob (approved), cy (requested changes)`.
+    pub fn reviews(&self) -> String {
+        let describe = |Reviewer { login, user, verdict, void_because }: &Reviewer| {
+            let why = void_because.as_ref().map(|why| format!("; does not count, because {why}"));
+            format!("{} ({verdict}{})", user.as_ref().unwrap_or(login), why.unwrap_or_default())
+        };
+        self.reviewers.iter().map(describe).collect::<Vec<_>>().join(", ")
+    }
+
     /// Who let the plan through, such as `ada, grace (override)` or `auto-apply`.
     pub fn approval(&self) -> String {
         let others = self.overridden_by.iter().filter(|user| !self.approvers.contains(user));

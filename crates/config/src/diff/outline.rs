@@ -114,6 +114,7 @@ impl Block<'_> {
                 .collect(),
             teams: self.value("teams"),
             count: self.value("count"),
+            forge_reviews: self.value("forge_reviews"),
             filter: ChangeFilter { actions: self.value("actions"), addresses: self.value("addresses") },
             override_teams: self.value("override_teams"),
         }

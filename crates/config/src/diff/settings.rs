@@ -250,11 +250,13 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
                 .for_each(|(forge, login)| block.show(&format!("vcs_accounts.{forge}"), login));
         });
     }
-    for ApprovalConfig { name, workspaces, teams, count, filter, override_teams } in approvals.values() {
+    for rule in approvals.values() {
+        let ApprovalConfig { name, workspaces, teams, count, forge_reviews, filter, override_teams } = rule;
         add(format!("approval.{name}"), &|block| {
             block.show("workspaces", Vec::from_iter(workspaces.iter().map(Pattern::as_str)));
             block.show("teams", teams);
             block.show("count", count);
+            block.show("forge_reviews", forge_reviews);
             block.show("actions", &filter.actions);
             block.show("addresses", &filter.addresses);
             block.show("override_teams", override_teams);

@@ -81,6 +81,7 @@ pub(crate) fn approval(
         workspaces: workspaces?,
         teams,
         count,
+        forge_reviews: fields.optional("forge_reviews", context).unwrap_or(false),
         filter,
         override_teams,
     })

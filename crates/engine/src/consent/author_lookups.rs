@@ -1,4 +1,4 @@
-//! Spaces out the lookups of a waiting plan's unknown authors, because each costs requests to a forge.
+//! Spaces out the lookups of a waiting plan's unknown authors and reviews, because each costs requests to a forge.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};

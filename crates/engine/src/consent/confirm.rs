@@ -35,7 +35,7 @@ impl Engine {
         Box::pin(self.decide(caller, run, Request { wanted, comment: comment.as_deref(), reason })).await
     }
 
-    /// Withdraws the caller's confirmation of a plan that still waits, or that the daemon is replacing.
+    /// Withdraws the caller's confirmation or review of a plan that still waits, or that the daemon is replacing.
     ///
     /// # Errors
     /// [`Refusal::Conflict`] if there is none, or the run has continued.
@@ -74,7 +74,7 @@ impl Engine {
                 run.id
             )));
         }
-        if !run.approvals().is_confirmed_by(&name) {
+        if !run.approvals().can_be_withdrawn_by(&name) {
             return Err(Refusal::Conflict("you have not confirmed this plan".to_owned()));
         }
         let write = RunWrite::of_record(&run, vec![Change::Withdraw(name)], vec![note(&run)]);

@@ -3,12 +3,14 @@
 use lifecycle::approvals::{Approvals, Change, Contributions};
 use lifecycle::consent::Decision;
 use lifecycle::readiness::Readiness;
+use lifecycle::reviews::Reading;
 use lifecycle::unapplied_plan::UnappliedPlan;
-use lifecycle::{Consent, Event, State};
-use store::{Actor, RecordError, Run, RunUpdate, RunWrite};
+use lifecycle::{Consent, Event, RunCause, State};
+use store::{Actor, RecordError, Run, RunUpdate, RunWrite, Workspace};
 
 use super::authors::{self, Code};
 use super::auto_apply::wants_auto_apply;
+use super::reviews;
 use crate::context::Context;
 use crate::readiness::controls::rules_of;
 
@@ -32,18 +34,19 @@ impl Context {
             return Ok(Followed::Unchanged(Decision::OFF));
         }
         let workspace = self.store.workspace(run.workspace).await?;
-        let is_settled =
-            (run.facts.consent == Consent::None || approvals.was_unapproved) && knows_authors(approvals);
+        let is_settled = (run.facts.consent == Consent::None || approvals.was_unapproved)
+            && knows_authors(approvals)
+            && !(lacks_reviews(run) && rules_of(&self.config(), &workspace).any(|rule| rule.forge_reviews));
         let awaits_record = !is_settled && rules_of(&self.config(), &workspace).next().is_some();
         if !(may_auto_apply || is_confirmed || run.state.is_apply_queued() || awaits_record) {
             return Ok(Followed::Unchanged(Decision::OFF));
         }
         let readiness = self.readiness_of(run, &workspace).await?;
         let plan = UnappliedPlan { state: run.state, facts: run.facts, approvals, readiness: &readiness };
-        let changes = match self.new_authors(run, &readiness).await? {
-            Some(authors) => vec![Change::Authors(authors)],
-            None => plan.unrecorded(),
-        };
+        let mut changes = self.look_up(run, &workspace, &readiness).await?;
+        if changes.is_empty() {
+            changes = plan.unrecorded();
+        }
         let written = if !changes.is_empty() {
             self.store.record_together(vec![RunWrite::of_record(run, changes, Vec::new())]).await.map(drop)
         } else if let Some(user) = plan.released_by() {
@@ -70,17 +73,33 @@ impl Context {
         }
     }
 
-    /// Looks up the plan's authors again, if a rule needs them and one is unknown. Returns them if they differ.
-    async fn new_authors(
+    /// Asks again for the authors and the reviews, if a rule needs them and they are not known. Returns what is new.
+    async fn look_up(
         &self,
         run: &Run,
+        workspace: &Workspace,
         readiness: &Readiness,
-    ) -> Result<Option<Contributions>, store::Error> {
-        let approvals = run.approvals();
-        if readiness.controls.requirements.is_empty() || knows_authors(approvals) || !self.is_lookup_due(run)
-        {
-            return Ok(None);
+    ) -> Result<Vec<Change>, store::Error> {
+        let needs_authors = !readiness.controls.requirements.is_empty() && !knows_authors(run.approvals());
+        let needs_reviews =
+            readiness.controls.takes_reviews() && readiness.needs_approval() && lacks_reviews(run);
+        let mut changes = Vec::new();
+        if !(needs_authors || needs_reviews) || !self.is_lookup_due(run) {
+            return Ok(changes);
         }
+        if needs_authors {
+            changes.extend(self.new_authors(run).await?.map(Change::Authors));
+        }
+        if let Some(plan) = run.plan.as_ref().filter(|_| needs_reviews) {
+            let found = Box::pin(reviews::of(self, run, workspace, plan)).await?;
+            changes.extend((found != plan.approvals.reviews).then_some(Change::Reviews(found)));
+        }
+        Ok(changes)
+    }
+
+    /// Returns the plan's authors if they differ from the recorded ones.
+    async fn new_authors(&self, run: &Run) -> Result<Option<Contributions>, store::Error> {
+        let approvals = run.approvals();
         // Earlier releases did not record the revision that a plan follows.
         let baseline = self.store.baseline(run.workspace).await?;
         let code = Code { follows: baseline.rollout.doubts.proven(), ..Code::of(run) };
@@ -97,4 +116,9 @@ impl Context {
 
 fn knows_authors(approvals: &Approvals) -> bool {
     approvals.authors.as_ref().is_some_and(Contributions::is_complete)
+}
+
+/// Git can show a merge before the forge does, so a push without a pull request may still get one.
+fn lacks_reviews(run: &Run) -> bool {
+    run.origin() == RunCause::Push && run.approvals().reviews.reading != Reading::Complete
 }

@@ -1,4 +1,4 @@
-//! The one way to launch a queued stage. An apply first fetches its repositories, and then has its consent checked.
+//! The one way to launch a queued stage. An apply first fetches its repositories and reviews, and then has its consent checked.
 
 use futures::future::join_all;
 use lifecycle::consent::Decision;
@@ -20,6 +20,8 @@ impl Context {
         write: impl Fn(Launch) -> F,
     ) -> Result<T, RecordError> {
         let is_fetched = self.fetch_before_launch(run).await?;
+        let reviewed = if is_fetched { Box::pin(self.settle_reviews(run)).await? } else { None };
+        let run = reviewed.as_ref().unwrap_or(run);
         self.detect_engine_again(run).await;
         loop {
             let mut launch = Box::pin(self.check_launch(run, why.clone())).await?;

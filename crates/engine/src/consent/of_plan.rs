@@ -1,4 +1,4 @@
-//! Starts the record of a new plan, with its authors and the confirmations that carry over.
+//! Starts the record of a new plan, with its authors, its reviews and the confirmations that carry over.
 
 use std::collections::BTreeMap;
 
@@ -6,17 +6,17 @@ use lifecycle::access::DAEMON;
 use lifecycle::approvals::Approvals;
 use lifecycle::hook::{Hook, HookPoint};
 use lifecycle::id::ConfigurationVersionId;
-use review::{Fingerprint, Json};
-use serde::Deserialize;
+use lifecycle::{Stage, State};
 use store::{
     Actor, Comment, ConfigurationVersion, Digest, JournalEntry, NoteKind, Object, ObjectFilter, PageRequest,
     PlanSummary, Run, RunFilter, Workspace,
 };
 
 use super::authors::{self, Code};
+use super::plan_match::{Differs, has_plan};
+use super::reviews;
 use crate::context::Context;
 use crate::readiness::controls::rules_of;
-use crate::run_data::stored_plan;
 
 /// How many earlier runs are searched for a matching plan.
 const MAX_SEARCHED: u32 = 20;
@@ -41,6 +41,9 @@ pub(crate) async fn approvals_of(
         approvals.authors = Some(authors::of(context, run, Code { configuration, follows }).await);
     }
     let before = runs_before(context, run).await?;
+    if plan.has_changes {
+        approvals.reviews = reviews::of(context, run, workspace, plan).await?;
+    }
     if run.facts.cause.is_automatic() {
         approvals.frozen_by = freezes_of_replaced(context, &before).await?;
     }
@@ -87,12 +90,17 @@ pub(crate) async fn approvals_of(
     Ok((approvals, note))
 }
 
+/// A plan that a hook has rejected is kept only to be shown, and has no record of decisions.
+fn was_planned(run: &Run) -> bool {
+    run.plan.is_some() && run.state != State::PlanErrored(Stage::Plan)
+}
+
 /// The freezes that held the previous plan, if the daemon ended it. Otherwise a repeat would escape one that was lifted.
 async fn freezes_of_replaced(
     context: &Context,
     before: &[Run],
 ) -> Result<BTreeMap<String, String>, store::Error> {
-    let previous = before.iter().find(|other| other.plan.is_some());
+    let previous = before.iter().find(|other| was_planned(other));
     Ok(match previous.filter(|other| !other.approvals().frozen_by.is_empty()) {
         Some(other) if context.store.was_dropped_by_daemon(other).await? => {
             other.approvals().frozen_by.clone()
@@ -135,7 +143,7 @@ async fn runs_before(context: &Context, run: &Run) -> Result<Vec<Run>, store::Er
 /// The previous full plan, if its confirmations can carry over. A user's "no" to any run since then voids them.
 async fn interrupted(context: &Context, before: Vec<Run>) -> Result<Option<Run>, store::Error> {
     for other in before {
-        if other.plan.is_some() {
+        if was_planned(&other) {
             return Ok(was_interrupted(context, &other).await?.then_some(other));
         }
         let is_stop = |entry: &JournalEntry| entry.from.is_some() && entry.by != Actor::System;
@@ -164,7 +172,7 @@ pub(super) async fn source_of_confirmations(
 
 /// The newest full plan after this one.
 pub(super) async fn successor(context: &Context, run: &Run) -> Result<Option<Run>, store::Error> {
-    Ok(full_runs(context, run).await?.find(|other| other.seq > run.seq && other.plan.is_some()))
+    Ok(full_runs(context, run).await?.find(|other| other.seq > run.seq && was_planned(other)))
 }
 
 /// The record of a final run cannot change, so only its timeline has these withdrawals.
@@ -174,135 +182,4 @@ async fn withdrawn_after_end(context: &Context, run: &Run) -> Result<Vec<String>
         note.data.kind == Some(NoteKind::Withdrawal) && note.created_at >= run.state_changed_at
     });
     Ok(notes.into_iter().map(|note| note.data.by).collect())
-}
-
-/// What two plans were made from differs in.
-#[derive(Clone, Copy)]
-enum Differs {
-    Nothing,
-    Code,
-    /// Variables or settings, and perhaps the code too.
-    Inputs {
-        has_apply_hooks: bool,
-        /// The environment can select another account or region. Without resources to refresh, the changes do not show that.
-        has_resources: bool,
-    },
-}
-
-/// A plan of other code or inputs matches only if they cannot do anything that the changes do not show.
-async fn has_plan(
-    context: &Context,
-    earlier: &Run,
-    plan: Digest,
-    differs: Differs,
-) -> Result<bool, store::Error> {
-    let Some(json) = earlier.plan.as_ref().and_then(|plan| plan.plan_json) else { return Ok(false) };
-    let changes = |json| stored_plan::read(&context.store, json, |json| Fingerprint::read(json));
-    let code =
-        |json| stored_plan::read(&context.store, json, |json| serde_json::from_reader::<_, PlanCode>(json));
-    let compare = async {
-        Ok::<_, store::Error>(
-            changes(json).await? == changes(plan).await?
-                && (matches!(differs, Differs::Nothing)
-                    || code(plan).await?.acts_like(&code(json).await?, differs)),
-        )
-    };
-    Ok(store::unless_lost(compare.await)?.unwrap_or(false))
-}
-
-#[derive(Deserialize)]
-struct PlanCode {
-    #[serde(default)]
-    configuration: Json,
-}
-
-impl PlanCode {
-    fn acts_like(&self, other: &Self, differs: Differs) -> bool {
-        let providers = self.configuration.member("provider_config");
-        let uses_inputs = match differs {
-            Differs::Inputs { has_apply_hooks, has_resources } => {
-                has_apply_hooks || has_references(providers) || !has_resources && has_plugin(providers)
-            }
-            Differs::Nothing | Differs::Code => false,
-        };
-        !uses_inputs
-            && providers == other.configuration.member("provider_config")
-            && !has_provisioner(self.configuration.member("root_module"))
-            && !has_provisioner(other.configuration.member("root_module"))
-    }
-}
-
-/// Whether there is a provider besides the built-in one, which has no account.
-fn has_plugin(providers: &Json) -> bool {
-    let mut all = providers.as_object().into_iter().flat_map(|providers| providers.values());
-    all.any(|provider| provider.member("full_name").as_text() != Some("terraform.io/builtin/terraform"))
-}
-
-/// Whether any expression refers to something, such as a variable.
-fn has_references(json: &Json) -> bool {
-    let mut members = json.as_object().into_iter().flat_map(|members| members.values()).chain(json.items());
-    !json.member("references").items().is_empty() || members.any(has_references)
-}
-
-fn has_provisioner(module: &Json) -> bool {
-    let mut calls = module.member("module_calls").as_object().into_iter().flat_map(|calls| calls.values());
-    module
-        .member("resources")
-        .items()
-        .iter()
-        .any(|resource| !resource.member("provisioners").items().is_empty())
-        || calls.any(|call| has_provisioner(call.member("module")))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn other_provider_or_any_provisioner_is_no_match() {
-        let code = |region: &str, resource: &str| -> PlanCode {
-            let module =
-                format!(r#"{{"module_calls": {{"a": {{"module": {{"resources": [{resource}]}}}}}}}}"#);
-            let json = format!(
-                r#"{{"configuration": {{"provider_config": {{"aws": "{region}"}}, "root_module": {module}}}}}"#
-            );
-            serde_json::from_str(&json).unwrap()
-        };
-        let earlier = code("east", "{}");
-
-        let later =
-            [code("east", r#"{"name": "b"}"#), code("west", "{}"), code("east", r#"{"provisioners": [{}]}"#)];
-
-        assert_eq!(later.map(|one| one.acts_like(&earlier, Differs::Code)), [true, false, false]);
-    }
-
-    #[test]
-    fn other_inputs_are_no_match_if_a_provider_or_a_hook_can_use_them() {
-        let matches = |region: &str, has_apply_hooks| {
-            let json = format!(
-                r#"{{"configuration": {{"provider_config": {{"aws": {{"expressions": {region}}}}}}}}}"#
-            );
-            let code: PlanCode = serde_json::from_str(&json).unwrap();
-            code.acts_like(&code, Differs::Inputs { has_apply_hooks, has_resources: true })
-        };
-        let fixed = r#"{"region": {"constant_value": "east"}}"#;
-
-        assert!(matches(fixed, false));
-        assert!(!matches(fixed, true));
-        assert!(!matches(r#"{"assume_role": [{"role_arn": {"references": ["var.role"]}}]}"#, false));
-    }
-
-    #[test]
-    fn other_inputs_are_no_match_if_no_resource_proves_the_account() {
-        let matches = |provider: &str| {
-            let json = format!(
-                r#"{{"configuration": {{"provider_config": {{"a": {{"full_name": "{provider}"}}}}}}}}"#
-            );
-            let code: PlanCode = serde_json::from_str(&json).unwrap();
-            code.acts_like(&code, Differs::Inputs { has_apply_hooks: false, has_resources: false })
-        };
-
-        assert!(matches("terraform.io/builtin/terraform"));
-        assert!(!matches("registry.terraform.io/hashicorp/aws"));
-    }
 }

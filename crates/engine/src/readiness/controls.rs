@@ -11,10 +11,12 @@ use lifecycle::id::{OrganizationId, RunId};
 use review::Review;
 use store::{PlanSummary, Run, Workspace};
 use watcher_rules::discovery::Proposals;
+use watcher_rules::reviews::Needed;
 use watcher_rules::{Flagged, Forecast};
 
 use crate::Engine;
 use crate::context::Context;
+use crate::repositories::Repository;
 use crate::run_data::stored_plan;
 
 const MAX_CACHED: usize = 20_000;
@@ -88,7 +90,8 @@ impl Context {
             if self.has_change(plan, &rule.filter).await? {
                 let (members, authors) =
                     (approvers(&authorizer, rule, workspace), authors(&authorizer, run, plan));
-                controls.requirements.push(Requirement::new(&rule.name, rule.count, members, &authors));
+                let requirement = Requirement::new(&rule.name, rule.count, members, &authors);
+                controls.requirements.push(requirement.taking_reviews(rule.forge_reviews));
             }
         }
         Ok(controls)
@@ -98,9 +101,10 @@ impl Context {
     /// `roots` moves it to.
     pub(crate) async fn controls_after_merge(
         &self,
+        repository: &Repository,
         runs: &[RunId],
         roots: &Proposals,
-    ) -> Result<HashMap<RunId, Forecast>, store::Error> {
+    ) -> Result<HashMap<RunId, (Forecast, Vec<Needed>)>, store::Error> {
         let (config, mut found) = (self.config(), HashMap::new());
         let has_controls = !(config.approvals.is_empty() && self.current_freezes().is_empty());
         if runs.is_empty() || !has_controls && !self.store.has_flags().await? {
@@ -137,15 +141,40 @@ impl Context {
             let own = flags.get(&workspace.id).and_then(|flags| flags.last()).map(|flag| flag.kind);
             let flag =
                 own.map(Flagged::Own).or(upstream.contains_key(&workspace.id).then_some(Flagged::Upstream));
-            let mut forecast = Forecast { needs_approval: false, is_frozen, flag };
+            let mut needed = BTreeSet::new();
             let of_place =
                 config.approvals.values().filter(|rule| new_name.iter().any(|name| rule.covers(name)));
             for rule in Vec::from_iter(rules_of(&config, workspace).chain(of_place)) {
-                forecast.needs_approval |= self.has_change(plan, &rule.filter).await?;
+                if self.has_change(plan, &rule.filter).await? {
+                    // A flag is a warning, which no review covers.
+                    let takes_reviews = rule.forge_reviews && flag.is_none();
+                    needed.insert(self.needed(repository, run, workspace, rule, takes_reviews));
+                }
             }
-            found.insert(run.id, forecast);
+            let forecast = Forecast { needs_approval: !needed.is_empty(), is_frozen, flag };
+            found.insert(run.id, (forecast, needed.into_iter().collect()));
         }
         Ok(found)
+    }
+
+    /// Who could approve a pull request's plan under a rule. Of its authors, only the one who opened it is known yet.
+    fn needed(
+        &self,
+        repository: &Repository,
+        run: &Run,
+        workspace: &Workspace,
+        rule: &ApprovalConfig,
+        takes_reviews: bool,
+    ) -> Needed {
+        let authorizer = self.authorizer();
+        let login = |user: &String| login_of(&authorizer.config, repository, user);
+        let opener = run.options.commit.as_ref().and_then(|commit| Some(&commit.pull_request()?.author));
+        let mut people = Vec::from_iter(approvers(&authorizer, rule, workspace));
+        people.retain(|user| {
+            !login(user).zip(opener).is_some_and(|(own, other)| own.eq_ignore_ascii_case(other))
+        });
+        let linked = people.iter().filter(|user| takes_reviews && login(user).is_some());
+        Needed::new(&rule.name, rule.count, &people, &Vec::from_iter(linked.cloned()))
     }
 
     /// An unreadable plan matches every filter.
@@ -200,6 +229,12 @@ pub(crate) fn approvers(
         is_member && authorizer.workspace_permissions(Principal::User(user), workspace).allows(Action::Apply)
     };
     authorizer.config.users.keys().filter(counts).cloned().collect()
+}
+
+/// The login of a user's account on the repository's forge.
+pub(crate) fn login_of<'c>(config: &'c Config, repository: &Repository, user: &str) -> Option<&'c String> {
+    let link = repository.remote.link.as_ref().filter(|link| link.tenant.is_none())?;
+    config.users.get(user)?.vcs_accounts.get(&link.connection.name)
 }
 
 /// The plan's contributions, with their authors' current names.

@@ -94,7 +94,11 @@ impl<'a> Binding<'a> {
 fn is_met_with(count: usize, tally: &Tally, approvals: &Approvals) -> bool {
     let contributions = approvals.authors.as_ref().map_or(&[][..], |authors| &authors.all);
     let approvers = tally.approved.iter().cloned().collect();
-    Requirement::new(&tally.rule, count, approvers, contributions).tally(approvals).is_met()
+    // Only those whom the tally has counted are members, so no other review can count.
+    Requirement::new(&tally.rule, count, approvers, contributions)
+        .taking_reviews(true)
+        .tally(approvals)
+        .is_met()
 }
 
 fn the(kind: &str, name: &str) -> String {

@@ -270,6 +270,10 @@ pub trait ForgeApi: Send + Sync {
         &self,
         commit: &str,
     ) -> Result<Option<forge_client::Contributors>, forge_client::Error>;
+    /// See [`Forge::reviews`].
+    async fn reviews(&self, number: u64) -> Result<Vec<forge_client::Review>, forge_client::Error>;
+    /// See [`Forge::time`].
+    fn time(&self) -> Option<Timestamp>;
     /// See [`Forge::account_id`].
     async fn account_id(&self, login: &str) -> Result<Option<i64>, forge_client::Error>;
     /// See [`Forge::set_status`].
@@ -318,6 +322,14 @@ impl ForgeApi for Forge {
         commit: &str,
     ) -> Result<Option<forge_client::Contributors>, forge_client::Error> {
         Self::contributors(self, commit).await
+    }
+
+    async fn reviews(&self, number: u64) -> Result<Vec<forge_client::Review>, forge_client::Error> {
+        Self::reviews(self, number).await
+    }
+
+    fn time(&self) -> Option<Timestamp> {
+        Self::time(self)
     }
 
     async fn account_id(&self, login: &str) -> Result<Option<i64>, forge_client::Error> {

@@ -1,14 +1,14 @@
 //! Compares the plan after a merge with the plans of the merged pull requests.
 
-use std::collections::HashSet;
 use std::time::Duration;
 
 use lifecycle::id::RunId;
-use lifecycle::{Refresh, RunCause, State};
+use lifecycle::{Refresh, State};
 use review::{Difference, Fingerprint};
-use store::{Cause, Digest, ReviewComparison, Run};
+use store::{Digest, ReviewComparison, Run};
 use watcher_rules::{Closed, PullRequest};
 
+use crate::consent::merges::{Merges, merged};
 use crate::context::Context;
 use crate::run_data::stored_plan;
 
@@ -33,29 +33,10 @@ pub(super) async fn compare(
     run: &Run,
     plan: Digest,
 ) -> Result<Option<ReviewComparison>, store::Error> {
-    let Some(commit) = run.options.commit.as_deref().filter(|_| run.origin() == RunCause::Push) else {
-        return Ok(None);
-    };
-    let previous = match &commit.cause {
-        Cause::Push { previous } => previous.as_ref(),
-        _ => run.revision().and_then(|revision| revision.previous.as_ref()),
-    };
-    let Some(previous) = previous else { return Ok(None) };
     let registry = context.repositories.registry().await?;
-    let watched = registry.watch_of(run.workspace);
-    let Some((repository, _)) =
-        watched.filter(|(repository, watch)| repository.forge.is_some() && watch.pull_requests.is_some())
-    else {
+    let Some(Merges { repository, commits }) = Merges::of(context, &registry, run).await? else {
         return Ok(None);
     };
-    let mirror = &repository.live.mirror;
-    let Ok(mut commits) = mirror.commits(previous, &commit.sha).await else { return Ok(None) };
-    // The run was expected to replace an earlier one, which a user may have applied instead.
-    let verdicts = context.store.baseline(run.workspace).await?.verdicts;
-    let is_decided = |sha: &&String| Some(sha.as_str()) != run.pinned_key() && verdicts.is_accepted(sha);
-    for decided in Vec::from_iter(commits.iter().filter(is_decided).cloned()) {
-        commits = &commits - &mirror.commits(previous, &decided).await.unwrap_or_default();
-    }
     let mut listings = 0;
     loop {
         let mut records: Vec<PullRequest> = context.store.tracked(&repository.key).await?;
@@ -78,17 +59,6 @@ pub(super) async fn compare(
             Err(_) => MAX_LISTINGS,
         };
     }
-}
-
-/// The pull requests that these commits merged into the run's workspace, in order.
-fn merged<'a>(records: &'a [PullRequest], commits: &HashSet<String>, run: &Run) -> Vec<&'a PullRequest> {
-    let affects = |record: &PullRequest| {
-        record.plans.get(&run.workspace).is_some_and(watcher_rules::Entry::is_affected)
-    };
-    let mut merged: Vec<_> =
-        records.iter().filter(|record| record.is_merged_in(commits) && affects(record)).collect();
-    merged.sort_by_key(|record| record.closed.as_ref().map(|closed| (closed.merged_at, record.link.number)));
-    merged
 }
 
 /// A plan that was repeated while the target branch had unapplied changes includes them, so earlier plans are tried too.
@@ -198,12 +168,12 @@ async fn hide_secrets(
         let masked = fingerprint(context, json).await?;
         differences.iter_mut().filter(|one| !masked.contains(&one.address)).for_each(Difference::hide_keys);
     }
-    context
-        .mask_for_forge(
-            run,
-            differences.iter_mut().flat_map(|one| [&mut one.address, &mut one.detail]).collect(),
-        )
-        .await
+    let mask = context.mask_for_forge(run).await?;
+    differences
+        .iter_mut()
+        .flat_map(|one| [&mut one.address, &mut one.detail])
+        .for_each(|text| mask.address(text));
+    Ok(())
 }
 
 async fn fingerprint(context: &Context, json: Digest) -> Result<Fingerprint, store::Error> {

@@ -33,6 +33,8 @@ pub enum Control {
     Reject,
     Start(Person, Workspace),
     SetRule(Option<Rule>),
+    /// Sets the rule's `forge_reviews`.
+    TakeReviews(bool),
     /// Removes a person from the team, or adds them again.
     Transfer(Person),
     StartFreeze,
@@ -57,6 +59,7 @@ impl World {
             Control::Reject => self.discard(*waiting.first()?)?,
             Control::Start(person, workspace) => self.queue_as(person, workspace, Default::default())?,
             Control::SetRule(rule) => self.reload(|settings| settings.controls.rule = rule),
+            Control::TakeReviews(is_on) => self.reload(|settings| settings.controls.takes_reviews = is_on),
             Control::Transfer(person) => self.reload(|settings| {
                 // With fewer than two members who may apply, the config file would be refused.
                 let others = &mut settings.controls.outside_team;
@@ -190,6 +193,7 @@ impl World {
         let user = Principal::User(person.name());
         if self.call_engine(async |engine| engine.withdraw_confirmation(user, run, None).await).is_ok() {
             self.oracle.count("withdrawn confirmations");
+            self.withdraw_reviews(run, person);
             let ledger = &mut self.outside.lock().ledger;
             ledger.run(run).confirmations.retain(|one| one.by != person);
             ledger.run(run).overridden.retain(|_| person != Person::Owner);

@@ -14,6 +14,7 @@ mod install;
 mod oracle;
 mod process;
 mod recovery;
+mod reviews;
 mod scenarios;
 mod search;
 mod settings;

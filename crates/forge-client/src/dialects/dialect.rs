@@ -12,6 +12,7 @@ use vcs_types::Pipeline;
 use crate::client::{Client, Page, Paging};
 use crate::documents::{Comment, Contributors, PullRequest, RecentPipelines, Status};
 use crate::error::Error;
+use crate::reviews::Review;
 use crate::transport::Response;
 
 /// A forge's API. No method has a default, so a new forge must decide each. Paths are relative to the repository's.
@@ -53,6 +54,14 @@ pub(crate) trait Dialect: Debug + Sync {
 
     /// Finds the contributors of the pull requests that were merged as this commit. `None` if there are none.
     async fn contributors(&self, client: &Client, commit: &str) -> Result<Option<Contributors>, Error>;
+
+    /// Lists a pull request's reviews, and revalidates the `known` pages.
+    async fn reviews(
+        &self,
+        client: &Client,
+        number: u64,
+        known: &[Page<Review>],
+    ) -> Result<Vec<Page<Review>>, Error>;
 
     async fn account_id(&self, client: &Client, login: &str) -> Result<Option<i64>, Error>;
 

@@ -9,10 +9,11 @@ use serde_json::Value;
 use vcs_types::Pipeline;
 
 use super::dialect::Dialect;
-use super::{issue_comments, pulls};
+use super::{issue_comments, pull_reviews, pulls};
 use crate::client::{Client, Page, Paging};
 use crate::documents::{Comment, Contributors, PullRequest, RecentPipelines, Status};
 use crate::error::{Error, or_absent};
+use crate::reviews::Review;
 use crate::transport::Response;
 
 #[derive(Debug)]
@@ -66,6 +67,15 @@ impl Dialect for Gitea {
     async fn contributors(&self, client: &Client, commit: &str) -> Result<Option<Contributors>, Error> {
         let related = or_absent(client.get(&format!("/commits/{commit}/pull")).await.map(|one| vec![one]))?;
         pulls::contributors(client, related, |_| false).await
+    }
+
+    async fn reviews(
+        &self,
+        client: &Client,
+        number: u64,
+        known: &[Page<Review>],
+    ) -> Result<Vec<Page<Review>>, Error> {
+        pull_reviews::of(client, number, known).await
     }
 
     async fn account_id(&self, client: &Client, login: &str) -> Result<Option<i64>, Error> {

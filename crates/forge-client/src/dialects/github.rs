@@ -10,12 +10,13 @@ use serde_json::Value;
 use vcs_types::Pipeline;
 
 use super::dialect::Dialect;
-use super::issue_comments;
 use super::pulls::{self, Committer};
+use super::{issue_comments, pull_reviews};
 use crate::client::{Client, Page, Paging};
 use crate::documents::{Comment, Contributors, PullRequest, RecentPipelines, Status, commit};
 use crate::error::{Error, or_absent};
 use crate::graphql;
+use crate::reviews::Review;
 use crate::transport::Response;
 
 #[derive(Clone, Deserialize)]
@@ -83,6 +84,15 @@ impl Dialect for GitHub {
                 || client.is_own_address(committer.address)
         };
         pulls::contributors(client, related, is_web_commit).await
+    }
+
+    async fn reviews(
+        &self,
+        client: &Client,
+        number: u64,
+        known: &[Page<Review>],
+    ) -> Result<Vec<Page<Review>>, Error> {
+        pull_reviews::of(client, number, known).await
     }
 
     async fn account_id(&self, client: &Client, login: &str) -> Result<Option<i64>, Error> {

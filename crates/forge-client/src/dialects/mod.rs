@@ -5,6 +5,7 @@ mod gitea;
 mod github;
 mod gitlab;
 mod issue_comments;
+mod pull_reviews;
 mod pulls;
 
 use vcs_types::ForgeKind;

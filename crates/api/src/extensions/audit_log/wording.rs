@@ -15,6 +15,7 @@ const ACTIONS: &[(&str, AuditTopic, &str)] = &[
         Approvals,
         "{confirmed} {run}[ in {ws}][, overriding a freeze: {override-freeze}]",
     ),
+    ("run.review", Approvals, "approved {run}[ in {ws}] by a review of its pull request"),
     ("POST runs/actions/withdraw", Approvals, "withdrew their confirmation of {run}[ in {ws}]"),
     ("POST vcs/approve", Approvals, "approved an untrusted pull request for a plan[ in {ws}]"),
     ("POST vcs/plan", Runs, "asked for a plan of a pull request[ in {ws}]"),

@@ -158,6 +158,8 @@ fn add(pulls: &mut Vec<PullRequest>, author: Author, head: Commit) {
         merged: None,
         comments: Vec::new(),
         versions: Vec::new(),
+        commented_at: None,
+        reviews: Default::default(),
     });
 }
 

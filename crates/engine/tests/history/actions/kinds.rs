@@ -4,6 +4,7 @@ use super::git::Change;
 use crate::comments::Comment;
 use crate::controls::Control;
 use crate::settings::{Kind, Mode, Workspace};
+use crate::simulation::controls::Person;
 use crate::simulation::forge::Outage;
 use crate::simulation::machine::Fault;
 use crate::simulation::outside::Command;
@@ -92,6 +93,8 @@ pub enum Action {
     },
     Control(Control),
     Comment(Comment),
+    /// A person's review of the newest pull request, even if that is merged.
+    ForgeReview(Person, forge_client::Verdict),
     StartChange,
     /// Destroys every workspace with one command.
     Teardown {

@@ -89,6 +89,7 @@ impl World {
                     self.notify();
                 }
             }
+            Action::ForgeReview(person, verdict) => self.review_on_forge(person, verdict)?,
             Action::Declare(resources) => self.outside.lock().declared = resources,
             Action::Drift(workspace) => {
                 self.outside.lock().ledger.objects_of(workspace).next()?.1.has_drifted = true;

@@ -11,6 +11,7 @@ mod order;
 mod promises;
 mod refusals;
 pub mod reports;
+mod reviews;
 pub mod revisions;
 mod runs;
 pub mod seen;

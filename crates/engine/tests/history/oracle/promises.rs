@@ -51,7 +51,10 @@ impl Oracle {
             // A user who confirms old code in advance knows of the pushes before.
             push.is_recorded && push.queued_at > run.queued_at && !was_told(push.queued_at)
         });
-        let is_ignored = record.is_confirmed() && record.confirmations.iter().all(|one| one.was_ignored);
+        // Anyone who may apply can confirm a plan whose rule is met by reviews.
+        let is_reviewed = Person::ALL.into_iter().any(|one| outside.is_approved_by_review(run, one));
+        let is_ignored =
+            !is_reviewed && record.is_confirmed() && record.confirmations.iter().all(|one| one.was_ignored);
         let is_thawed = record.thawed_at.is_some_and(|at| record.confirmations.iter().all(|one| one.at < at));
         let violations = [
             (is_thawed, "unconfirmed after an edit had lifted its freeze"),
@@ -110,13 +113,19 @@ impl Oracle {
     fn lacks_approvals(&self, outside: &Outside, run: &SeenRun) -> bool {
         let Some(rule) = Self::matching_rule(outside, run) else { return false };
         let people = outside.ledger.runs[&run.id].confirmations.iter().map(|one| one.by);
-        let people = BTreeSet::from_iter(people.filter(|one| outside.settings.controls.may_approve(*one)));
+        let contributions = self.contributions(outside, run);
+        let reviewers = Person::ALL
+            .into_iter()
+            .filter(|one| !contributions.contains(&Some(*one)) && outside.is_approved_by_review(run, *one));
+        let people = BTreeSet::from_iter(
+            people.chain(reviewers).filter(|one| outside.settings.controls.may_approve(*one)),
+        );
         let lacks = |author: &Contribution| {
             // An unknown author may be one of the approvers.
             people.iter().filter(|one| Some(**one) != *author).count()
                 < rule.count + usize::from(author.is_none())
         };
-        people.len() < rule.count || self.contributions(outside, run).iter().any(lacks)
+        people.len() < rule.count || contributions.iter().any(lacks)
     }
 
     /// Whether a rule matches the run, and this person's approval cannot count for it.

@@ -31,7 +31,7 @@ fn with_rule(count: usize, only_deletes: bool) -> World {
 
 impl World {
     #[track_caller]
-    fn expect_applies(&mut self, count: usize) -> &mut Self {
+    pub(super) fn expect_applies(&mut self, count: usize) -> &mut Self {
         let found = self.outside.lock().ledger.runs.values().filter(|run| run.applied_in.is_some()).count();
         if found != count {
             self.fail(&format!("expected {count} applies, found {found}: {:?}", self.readiness()));

@@ -10,5 +10,6 @@ mod layouts;
 mod machines;
 mod refusals;
 mod remedies;
+mod reviews;
 mod rollouts;
 mod upkeep;

@@ -32,6 +32,8 @@ pub struct Rule {
 #[derive(Debug, Default)]
 pub struct Controls {
     pub rule: Option<Rule>,
+    /// Whether the rule has `forge_reviews`.
+    pub takes_reviews: bool,
     pub outside_team: BTreeSet<Person>,
     /// The end of the freeze in the config file.
     pub frozen_until: Option<Timestamp>,
@@ -48,6 +50,12 @@ impl Controls {
     /// Whether the person's approval can count.
     pub fn may_approve(&self, person: Person) -> bool {
         person != Person::Eve && !self.outside_team.contains(&person)
+    }
+
+    /// Whether the person's review can count.
+    pub fn may_review(&self, person: Person) -> bool {
+        let is_linked = matches!(person, Person::Ada | Person::Bob | Person::Eve);
+        self.rule.is_some() && self.takes_reviews && is_linked && self.may_approve(person)
     }
 
     pub fn blocks(&self, has_forge: bool) -> String {
@@ -69,8 +77,9 @@ impl Controls {
         }
         if let Some(Rule { count, only_deletes }) = self.rule {
             let actions = if only_deletes { "actions = [\"delete\"]" } else { "" };
+            let reviews = self.takes_reviews;
             text += &format!(
-                "approval \"rule\" {{\nworkspaces = [\"*\"]\nteams = [\"dba\"]\ncount = {count}\n{actions}\n}}\n"
+                "approval \"rule\" {{\nworkspaces = [\"*\"]\nteams = [\"dba\"]\ncount = {count}\n{actions}\nforge_reviews = {reviews}\n}}\n"
             );
         }
         if let Some(until) = self.frozen_until {

@@ -31,6 +31,23 @@ pub struct PullRequest {
     pub comments: Vec<String>,
     /// Every text that Signalbox's comment has had.
     pub versions: Vec<String>,
+    pub commented_at: Option<Timestamp>,
+    /// Each person's last review.
+    pub reviews: BTreeMap<Person, Review>,
+}
+
+#[derive(Debug, Clone)]
+pub struct Review {
+    pub by: Person,
+    pub verdict: forge_client::Verdict,
+    pub head: Commit,
+    pub at: Timestamp,
+    /// Whether the rule took reviews then, and counted this person's approval.
+    pub could_approve: bool,
+    /// When the pull request's comment had last been written.
+    pub commented_at: Option<Timestamp>,
+    /// The workspaces in which its person has withdrawn it.
+    pub withdrawn_in: BTreeSet<crate::settings::Workspace>,
 }
 
 /// A user's comment, or Signalbox's reply to one.
@@ -106,6 +123,8 @@ pub enum Outage {
     LostWebhooks,
     GitDown,
     ApiDown,
+    /// Only the lists of reviews fail.
+    ReviewsDown,
     RateLimit,
     /// Statuses and comments are answered with 500.
     RefusedWrites,
@@ -119,6 +138,8 @@ pub struct Forge {
     pub remarks: Vec<Remark>,
     pub was_restored: bool,
     pub is_public: bool,
+    /// How far the forge's clock is ahead in the times of reviews and merges.
+    pub skew: jiff::SignedDuration,
     /// Whether commits are not linked to their pull requests yet.
     pub links_late: bool,
     /// Statuses, keyed by commit and context.

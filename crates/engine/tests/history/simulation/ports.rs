@@ -12,7 +12,7 @@ use forge_client::PullRequestState;
 use git_mirror::Access;
 use vcs_types::{Connection, Refs, Secret};
 
-use super::forge::{Author, Forge, Outage, PullRequest, Remark, Status};
+use super::forge::{Author, Forge, Outage, PullRequest, Remark, Review, Status};
 use super::outside::{Outside, Shared};
 use super::repository::{Commit, Files};
 use crate::process::now;
@@ -200,7 +200,7 @@ fn discovered_file(directory: Workspace) -> String {
     format!("live/{}/a.tf", directory.name())
 }
 
-fn document(pull: &PullRequest) -> forge_client::PullRequest {
+fn document(pull: &PullRequest, skew: jiff::SignedDuration) -> forge_client::PullRequest {
     forge_client::PullRequest {
         number: pull.number,
         title: "Change".to_owned(),
@@ -211,7 +211,9 @@ fn document(pull: &PullRequest) -> forge_client::PullRequest {
         same_repository: pull.author != Author::Fork,
         draft: false,
         state: match pull.merged {
-            Some((commit, at)) => PullRequestState::Merged { commit: Some(commit.hash()), at: Some(at) },
+            Some((commit, at)) => {
+                PullRequestState::Merged { commit: Some(commit.hash()), at: Some(at + skew) }
+            }
             None if pull.is_open => PullRequestState::Open,
             None => PullRequestState::Closed,
         },
@@ -241,6 +243,28 @@ impl ForgeApi for Shared {
         })
     }
 
+    async fn reviews(&self, number: u64) -> Result<Vec<forge_client::Review>, forge_client::Error> {
+        if self.lock().forge.outage == Some(Outage::ReviewsDown) {
+            return Err(forge_client::Error::Unreachable("timed out".to_owned()));
+        }
+        self.request(None, |forge| {
+            let skew = forge.skew;
+            let given = forge.get(number).into_iter().flat_map(|pull| pull.reviews.values());
+            let document = |review: &Review| forge_client::Review {
+                account: review.by as i64,
+                login: format!("account-{}", review.by as i64),
+                verdict: review.verdict,
+                commit: Some(review.head.hash()),
+                at: Some(review.at + skew),
+            };
+            given.map(document).collect()
+        })
+    }
+
+    fn time(&self) -> Option<jiff::Timestamp> {
+        Some(now() + self.lock().forge.skew)
+    }
+
     async fn account_id(&self, login: &str) -> Result<Option<i64>, forge_client::Error> {
         self.request(None, |_| login.strip_prefix("account-")?.parse().ok())
     }
@@ -248,7 +272,12 @@ impl ForgeApi for Shared {
     async fn open_pull_requests(&self) -> Result<Vec<forge_client::PullRequest>, forge_client::Error> {
         self.request(None, |forge| {
             forge.was_listed = true;
-            forge.pull_requests.iter().filter(|pull| pull.is_open).map(document).collect()
+            forge
+                .pull_requests
+                .iter()
+                .filter(|pull| pull.is_open)
+                .map(|pull| document(pull, forge.skew))
+                .collect()
         })
     }
 
@@ -256,7 +285,10 @@ impl ForgeApi for Shared {
         &self,
         number: u64,
     ) -> Result<Option<forge_client::PullRequest>, forge_client::Error> {
-        self.request(None, |forge| forge.get(number).map(|pull| document(pull)))
+        self.request(None, |forge| {
+            let skew = forge.skew;
+            forge.get(number).map(|pull| document(pull, skew))
+        })
     }
 
     async fn set_status(&self, status: forge_client::Status<'_>) -> Result<Option<u64>, forge_client::Error> {
@@ -314,6 +346,7 @@ impl ForgeApi for Shared {
             let pull = forge.get(number).unwrap();
             pull.comments.push(body.to_owned());
             pull.versions.push(body.to_owned());
+            pull.commented_at = Some(now());
             pull.comments.len() as u64 - 1
         })
     }
@@ -323,6 +356,7 @@ impl ForgeApi for Shared {
             let pull = forge.get(number).unwrap();
             pull.comments[id as usize] = body.to_owned();
             pull.versions.push(body.to_owned());
+            pull.commented_at = Some(now());
         })
     }
 }

@@ -1,5 +1,6 @@
 //! GitLab's API.
 
+mod approvals;
 mod contributors;
 mod merge_requests;
 mod notes;
@@ -18,6 +19,7 @@ use super::dialect::Dialect;
 use crate::client::{Client, Page, Paging, encoded};
 use crate::documents::{Comment, Contributors, PullRequest, RecentPipelines, Status};
 use crate::error::{Error, or_absent};
+use crate::reviews::Review;
 use crate::transport::Response;
 
 const DEVELOPER: u64 = 30;
@@ -75,6 +77,15 @@ impl Dialect for GitLab {
 
     async fn contributors(&self, client: &Client, commit: &str) -> Result<Option<Contributors>, Error> {
         contributors::of(client, commit).await
+    }
+
+    async fn reviews(
+        &self,
+        client: &Client,
+        number: u64,
+        _: &[Page<Review>],
+    ) -> Result<Vec<Page<Review>>, Error> {
+        Ok(vec![Page::only(approvals::of(client, number).await?)])
     }
 
     async fn account_id(&self, client: &Client, login: &str) -> Result<Option<i64>, Error> {
