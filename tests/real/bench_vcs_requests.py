@@ -53,6 +53,7 @@ KINDS = {
     r"/issues/comments$|infra/events$": "lists of comments",
     r"/(comments|notes)\b": "comments",
     r"/(pulls|merge_requests)/\d+/commits|/commits/\w+/\w+$|/graphql|^/users": "authors",
+    r"/(reviews|approvals|versions)$": "reviews",
     r"/(pulls|merge_requests)$": "lists of pull requests",
     r"/(pulls|merge_requests)/\d+$": "single pull requests",
     r"/pipelines$": "lists of pipelines",

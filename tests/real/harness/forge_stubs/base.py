@@ -87,6 +87,8 @@ class Stub(ThreadingHTTPServer):
         self.is_renamed = self.is_read_only = False
         # "public", "internal" or "private". With `None`, the repository's document does not say.
         self.visibility: str | None = "private"
+        # How far the clock is ahead in `Date` headers, and in the times of pushes, reviews and merges.
+        self.skew = timedelta()
         # A status and a text with which git requests are refused.
         self.git_fault: tuple[int, str] | None = None
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
@@ -141,6 +143,7 @@ class Stub(ThreadingHTTPServer):
         with self.lock:
             self.clone.git("push", "--quiet", "--force", self.clone.url, *(f"{sha}:{ref}" for ref in refs))
             self.pulls[number]["sha"] = sha
+            self.pulls[number].setdefault("versions", []).append((sha, self.now()))
             self.pushed(number)
         return sha
 
@@ -183,7 +186,7 @@ class Stub(ThreadingHTTPServer):
                 "landed": landed,
                 "method": method,
                 "state": "closed",
-                "merged_at": (at or datetime.now(UTC)).isoformat(),
+                "merged_at": (at or self.now()).isoformat(),
             }
             # Pull requests on top of a merged one take over its target. GitHub: "About branches", under
             # "Working with branches". GitLab: "Merge requests", under "Update merge requests when target
@@ -211,6 +214,17 @@ class Stub(ThreadingHTTPServer):
         with self.lock:
             at = max(datetime.now(UTC), self.comments[id]["created_at"] + timedelta(milliseconds=1))
             self.comments[id] |= {"body": body, "updated_at": at, "edited_by": login}
+
+    def review(self, number: int, login: str, state: str = "APPROVED", **fields: object) -> Document:
+        """Reviews a pull request's head, with one of GitHub's states. Returns the review, for later edits."""
+        with self.lock:
+            pull = self.pulls[number]
+            review = {"login": login, "state": state, "sha": pull["sha"], "at": self.now()} | fields
+            pull.setdefault("reviews", []).append(review)
+            return review
+
+    def now(self) -> datetime:
+        return datetime.now(UTC) + self.skew
 
     # What tests observe.
 
@@ -361,6 +375,9 @@ class _Handler(BaseHTTPRequestHandler):
 
     def log_message(self, *arguments: object) -> None:
         pass
+
+    def date_time_string(self, timestamp: float | None = None) -> str:
+        return super().date_time_string(self.server.now().timestamp())
 
     def do_GET(self) -> None:
         url = urlsplit(self.path)

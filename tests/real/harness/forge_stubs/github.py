@@ -267,6 +267,9 @@ class GitHub(Stub):
             # `pulls/list-commits`, which lists at most 250.
             case "GET", ["pulls", number, "commits"]:
                 return 200, [self._commit(one) for one in self.signatures(number)[:250]]
+            # `pulls/list-reviews`, in chronological order. `pulls/dismiss-review` changes a review's state.
+            case "GET", ["pulls", number, "reviews"]:
+                return 200, [_review(one) for one in self.pulls[int(number)].get("reviews", [])]
             # `repos/list-pull-requests-associated-with-commit`
             case "GET", ["commits", sha, "pulls"]:
                 return self.pulls_with(sha)
@@ -289,3 +292,13 @@ class GitHub(Stub):
             case "PATCH", ["issues", "comments", id]:
                 return self.edit_comment(id, body)
         return 404, {"message": "Not Found"}
+
+
+def _review(one: Document) -> Document:
+    # `pull-request-review`
+    return {
+        "user": account("login", one["login"]),
+        "state": one["state"],
+        "commit_id": one["sha"],
+        "submitted_at": f"{one['at']:%Y-%m-%dT%H:%M:%SZ}",
+    }

@@ -296,6 +296,12 @@ class GitLab(Stub):
             case "GET", ["merge_requests", number]:
                 found = self.head_pipeline(int(number))
                 return 200, self.pull(self.pulls[int(number)]) | {"head_pipeline": found and found.document()}
+            case "GET", ["merge_requests", number, "approvals"]:
+                return 200, {"approved_by": _approvals(self.pulls[int(number)])}
+            # `API::MergeRequestDiffs`: the newest is first.
+            case "GET", ["merge_requests", number, "versions"]:
+                versions = reversed(self.pulls[int(number)]["versions"])
+                return 200, [{"head_commit_sha": sha, "created_at": at.isoformat()} for sha, at in versions]
             case "GET", ["merge_requests", number, "commits"]:
                 return 200, [
                     {"author_email": _address(author), "committer_email": _address(committer)}
@@ -314,6 +320,17 @@ class GitLab(Stub):
             case "PUT", ["merge_requests", _, "notes", id]:
                 return self.edit_comment(id, body)
         return 404, {"message": "404 Not found"}
+
+
+def _approvals(pull: Document) -> list[Document]:
+    # `API::Entities::Approvals`, which once had no time. `RemoveApprovalService` deletes a revoked approval,
+    # and `UpdateReviewerStateService` calls it when the reviewer requests changes.
+    last = {one["login"]: one for one in pull.get("reviews", []) if one["state"] != "COMMENTED"}
+    return [
+        {"user": account("username", login)} | ({"approved_at": one["at"].isoformat()} if one["at"] else {})
+        for login, one in last.items()
+        if one["state"] == "APPROVED"
+    ]
 
 
 def _squeezed(text: str) -> str:
