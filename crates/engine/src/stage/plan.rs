@@ -12,7 +12,7 @@ use store::{Run, RunUpdate};
 use super::conclusion::{Conclusion, detailed_reason, reason};
 use super::configuration::store_configuration;
 use super::diagnostic::append_module_advice;
-use super::plan_files::{make_durable, read_plan};
+use super::plan_files::{Plan, make_durable, read_plan};
 use super::reviewed;
 use super::{ancestry, basis, changed_versions, inputs, provenance, stale_states, state_encryption, verify};
 use crate::consent::of_plan::approvals_of;
@@ -54,7 +54,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     // Run concurrently, so that the disk syncs overlap.
     let keep_plan = async {
         if created.is_none() {
-            return Ok(None);
+            return Box::pin(rejected_plan(context, run, ended, &run_dir)).await;
         }
         let (plan, ()) =
             try_join(read_plan(context, run, &run_dir), make_durable(context, run, &run_dir)).await?;
@@ -100,7 +100,11 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         }
     }
     let had_resources = plan.as_ref().is_some_and(|plan| plan.file.had_resources);
-    let (mut plan, remote_states) = plan.map(|plan| (plan.summary(outcome), plan.file.remote_states)).unzip();
+    let found = match (created, ended.with_plan().zip(plan.as_ref())) {
+        (None, Some((result, plan))) => self::outcome(result, &plan.file).0,
+        _ => outcome,
+    };
+    let (mut plan, remote_states) = plan.map(|plan| (plan.summary(found), plan.file.remote_states)).unzip();
     if let Some(plan) = plan.as_mut().filter(|_| outcome != PlanOutcome::Failed)
         && let Some(json) = plan.plan_json
     {
@@ -133,6 +137,22 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     let update = RunUpdate { configuration_version, plan, notes, error: why.clone(), ..RunUpdate::default() };
     let policies = !run.facts.cause.is_assessment() && context.authorizer().has_policies(workspace);
     Ok(Conclusion { event: Event::PlanEnded { outcome, policies }, why, update })
+}
+
+/// The plan that an `after_plan` hook has rejected. It is only displayed, so the hook's failure stays the run's error if it is unreadable.
+async fn rejected_plan(
+    context: &Context,
+    run: &Run,
+    ended: &Ended,
+    run_dir: &RunDir,
+) -> Result<Option<Plan>, StageError> {
+    if ended.with_plan().is_none() {
+        return Ok(None);
+    }
+    match read_plan(context, run, run_dir).await {
+        Err(StageError::Permanent(_)) => Ok(None),
+        plan => plan.map(Some),
+    }
 }
 
 /// Reads a failed setup step's error message from the end of the masked log. It is only displayed: the exit status decides the
