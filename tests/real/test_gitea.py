@@ -9,8 +9,6 @@ import pytest
 
 from harness.daemon import Run
 from harness.git import Clone
-from harness.gitea import PASSWORD
-from harness.recordings import recorded_plans
 from harness.util import wait_for, write_files
 from harness.workflow import (
     MODULE,
@@ -93,40 +91,6 @@ def test_a_pull_request_is_blocked_by_a_policy_then_fixed_merged_and_applied(dae
     )
     assert (commits(daemon, "prod"), runs(daemon, "staging")) == ([failing, fixed, merged], [])
     assert repository.gitea.token not in daemon.log() + run.log() + str(run.show())
-
-
-@pytest.mark.pictures
-def test_a_comment_groups_recorded_plans_by_edit(daemon, repository, browser, tmp_path):
-    script = '#!/bin/sh\n[ "$1" = show ] && exec cat recorded.json\nexec terraform "$@"\n'
-    replay = write_files(tmp_path / "bin", {"terraform": script}) / "terraform"
-    replay.chmod(0o755)
-    plans = recorded_plans("tag-and-open-database")
-    repository.clone.push(monorepo(*plans))
-    for name in plans:
-        watch(daemon, name, repository.url, terraform=str(replay))
-    start(daemon, repository)
-    files = {f"envs/{name}/recorded.json": plan.decode() for name, plan in plans.items()}
-    head = repository.clone.push(files, "handover")
-    number = repository.open("handover", "Hand the shop over to the payments team")
-    await_status(repository, head, "success")
-    comment = await_comment(repository.comments, number, "tags, tags_all change on 107 resources in 3")
-    assert comment.index("aws_security_group.database (ingress)") < comment.index("**3 workspaces:**")
-    assert len(comment.splitlines()) < 30
-
-    browser.open(f"{repository.gitea.url}/user/login")
-    browser.type("#user_name", "maintainer")
-    browser.type("#password", PASSWORD)
-    browser.click("form[action$='/user/login'] button.primary")
-    browser.shows("#navbar", "Pull Requests")
-    browser.open(f"{repository.gitea.url}/acme/{repository.name}/pulls/{number}")
-    shown = ".comment[id^=issuecomment] .comment-container"
-    claims = {
-        f"{shown} tbody tr:nth-child(3)": "Planned: 0 to add",
-        f"{shown} pre": "aws_security_group.database (ingress)",
-        shown: "tags, tags_all change on 107 resources in 3 workspaces",
-    }
-    browser.picture("pull-request.png", claims, only=shown)
-    assert not any(value in comment for value in ("0.0.0.0", "Team", "payments", "shop-"))
 
 
 def test_a_force_push_cancels_the_outdated_plan(daemon, repository):

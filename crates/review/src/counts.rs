@@ -25,6 +25,19 @@ pub struct Counts {
 }
 
 impl Counts {
+    /// The counts of two plans together.
+    #[must_use]
+    pub const fn plus(self, other: Self) -> Self {
+        Self {
+            imports: self.imports + other.imports,
+            additions: self.additions + other.additions,
+            changes: self.changes + other.changes,
+            destructions: self.destructions + other.destructions,
+            forgets: self.forgets + other.forgets,
+            moves: self.moves + other.moves,
+        }
+    }
+
     pub(crate) fn count(&mut self, actions: &[String], is_import: bool, is_move: bool) {
         self.moves += u64::from(is_move);
         self.imports += u64::from(is_import);

@@ -89,6 +89,19 @@ impl Line {
         }
     }
 
+    /// Divides `name = old -> new` into a removed line and an added one.
+    pub(crate) fn sides(&self) -> Option<[Self; 2]> {
+        let is_inline = self.kind == LineKind::Changed && self.emphasis.end == self.text.len();
+        let (old, new) = self.text.split_at_checked(self.emphasis.start).filter(|_| is_inline)?;
+        let old = old.strip_suffix(" -> ")?;
+        let (name, _) = old.split_once(" = ")?;
+        let added = Self::new(LineKind::Added, self.depth, format!("{name} = {new}"));
+        Some([
+            Self::new(LineKind::Removed, self.depth, old.to_owned()),
+            Self { note: self.note.clone(), ..added },
+        ])
+    }
+
     /// Whether the line's change forces a replacement.
     #[must_use]
     pub fn forces_replacement(&self) -> bool {

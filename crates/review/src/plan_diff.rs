@@ -16,8 +16,8 @@ use crate::resource_diff::ResourceDiff;
 use crate::secrets::Secrets;
 use crate::seen::{SENSITIVE, has_placeholder};
 use crate::{
-    Action, Change, Error, FailedCheck, Filter, Line, LineKind, PlanSecrets, PlanSteps, Review, Step,
-    StepKind, ValueChange, Warning,
+    Action, Change, Error, FailedCheck, Filter, Line, LineKind, MaskedPlan, PlanSecrets, PlanSteps, Review,
+    Step, StepKind, ValueChange, Warning,
 };
 
 /// Everything that a plan does.
@@ -132,6 +132,17 @@ impl PlanDiff {
         Ok(plan)
     }
 
+    /// Like [`Self::read`], for a plan that has a `masked` copy if it contains secrets.
+    ///
+    /// # Errors
+    /// If the input is not a plan.
+    pub fn read_masked(original: &[u8], masked: Option<&[u8]>, max_bytes: usize) -> Result<Self, Error> {
+        let Some(masked) = masked else { return Self::read(original, max_bytes) };
+        let mut json = Vec::new();
+        MaskedPlan::new(original, masked).for_diff().read_to_end(&mut json).map_err(serde_json::Error::io)?;
+        Self::read(&json, max_bytes)
+    }
+
     /// Reads a plan of `size` bytes, which `open` streams from its start. One that is too large gets only an outline.
     ///
     /// # Errors
@@ -222,15 +233,20 @@ impl PlanDiff {
         BTreeSet::from_iter(removed.map(|entry| entry.step.address)).into_iter().collect()
     }
 
-    /// Reduces the plan to what may be published: at most `max` steps with their addresses and attribute names. A
-    /// hash stands for each edit, so that the plan is grouped as before. Returns the number of omitted steps.
-    pub fn remove_values(&mut self, max: usize) -> usize {
-        self.warnings.retain(|warning| warning.summary == Warning::FAILED_CHECK);
+    /// Keeps at most `max` steps, the most destructive first, and no changes outside Terraform. Returns the number of omitted steps.
+    pub fn truncate(&mut self, max: usize) -> usize {
         self.warnings.truncate(max);
-        self.warnings.iter_mut().for_each(|warning| warning.detail.clear());
         self.entries.retain(|entry| entry.step.kind != StepKind::Drift);
         let omitted = self.entries.len().saturating_sub(max);
         self.entries.truncate(max);
+        omitted
+    }
+
+    /// Reduces the plan to what anyone may see: its steps with their addresses and attribute names. A hash stands for each edit,
+    /// so that the plan is grouped as before.
+    pub fn remove_values(&mut self) {
+        self.warnings.retain(|warning| warning.summary == Warning::FAILED_CHECK);
+        self.warnings.iter_mut().for_each(|warning| warning.detail.clear());
         for entry in &mut self.entries {
             let is_divisible = entry.is_divisible();
             let moved = entry.previous_address.take().map(|previous| format!("moved from {previous}"));
@@ -241,7 +257,6 @@ impl PlanDiff {
             let edits = entry.edits.take().filter(|_| is_divisible).unwrap_or_default();
             entry.edits = Some(edits.into_iter().map(without_values).collect());
         }
-        omitted
     }
 
     /// The texts that contain addresses, for masking.

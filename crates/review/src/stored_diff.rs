@@ -1,8 +1,6 @@
 //! The form in which a plan's diff is stored, so that a page of many plans need not compare them again.
 
-use std::io::Read as _;
-
-use crate::{MaskedPlan, PlanDiff};
+use crate::PlanDiff;
 
 /// Increase it whenever a plan gets another diff, so that readers ignore the stored ones.
 pub const FORMAT: u32 = 3;
@@ -13,14 +11,7 @@ pub const MAX_PLAN_BYTES: usize = 4 << 20;
 /// Compares the JSON of a plan, which has a `masked` copy if it contains secrets. `None` if it is not a plan.
 #[must_use]
 pub fn write(original: &[u8], masked: Option<&[u8]>) -> Option<Vec<u8>> {
-    let diff = match masked {
-        Some(masked) => {
-            let mut json = Vec::new();
-            MaskedPlan::new(original, masked).for_diff().read_to_end(&mut json).ok()?;
-            PlanDiff::read(&json, PlanDiff::MAX_DIFF_BYTES)
-        }
-        None => PlanDiff::read(original, PlanDiff::MAX_DIFF_BYTES),
-    };
+    let diff = PlanDiff::read_masked(original, masked, PlanDiff::MAX_DIFF_BYTES);
     serde_json::to_vec(&(FORMAT, diff.ok()?)).ok()
 }
 

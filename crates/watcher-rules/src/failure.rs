@@ -1,5 +1,7 @@
-//! Extracts the parts of a run's error that are safe to post to a forge. Terraform's messages can quote values, so they
-//! are never posted.
+//! Extracts the parts of a run's error that are safe to post to a forge. Terraform's messages can quote values, so only
+//! a comment with values has them.
+
+use lifecycle::hook::HookPoint;
 
 /// Prefixes of errors that no upstream apply can resolve.
 const STATIC_ERRORS: [&str; 10] = [
@@ -25,6 +27,20 @@ pub(crate) fn is_static(summary: &str) -> bool {
     STATIC_ERRORS.iter().any(|known| summary.starts_with(known))
 }
 
+/// The name of the hook that has failed, and the rest of the error.
+pub(crate) fn hook(error: &str) -> Option<(&str, &str)> {
+    let after = |point: HookPoint| error.strip_prefix(point.as_str())?.strip_prefix(" hook ");
+    HookPoint::ALL.into_iter().find_map(after)?.split_once(' ')
+}
+
+/// What failed, in words that a public status may have.
+pub(crate) fn words(error: Option<&str>, stage: &str) -> String {
+    match error.and_then(hook) {
+        Some((name, _)) => format!("The hook {name} failed"),
+        None => format!("The {stage} failed"),
+    }
+}
+
 /// The file and line of the error, such as `main.tf line 3`.
 pub fn location(error: &str) -> Option<String> {
     let (_, place) = error.lines().next()?.rsplit_once(", on ")?;
@@ -44,6 +60,16 @@ mod tests {
         let error = "terraform plan exited with 1: bad key s3cret, with a.b[\"s3cret\"], on ../m/main.tf line 3, in resource\ns3cret";
         assert_eq!(location(error).as_deref(), Some("../m/main.tf line 3"));
         assert_eq!(location("terraform plan exited with 1: failed, on s3cret line 3"), None);
+    }
+
+    #[test]
+    fn status_names_a_hook_but_not_its_message() {
+        let errors =
+            ["before_plan hook tests exited with 1: s3cret", "terraform plan exited with 1: a hook b c"];
+        assert_eq!(
+            errors.map(|error| words(Some(error), "plan")),
+            ["The hook tests failed", "The plan failed"]
+        );
     }
 
     #[test]

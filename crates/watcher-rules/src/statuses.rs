@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::id::{ChangeId, RunId, WorkspaceId};
 use store::Tracked as _;
 use vcs_types::Outcome;
 use vcs_types::StatusState::{Canceled, Failure, Pending, Success};
@@ -25,8 +25,8 @@ pub type Pages<'a> = dyn Fn(WorkspaceId, &str, Option<RunId>) -> String + Sync +
 pub struct Naming<'a> {
     /// The context of a pull request's summary, with which all others begin.
     pub context: &'a str,
-    /// The link of a summary that covers several workspaces.
-    pub home: &'a str,
+    /// The link of a summary that covers several workspaces: the page of their change, or else the list of workspaces.
+    pub reviews: &'a (dyn Fn(Option<ChangeId>) -> String + Sync),
     /// The links of all others.
     pub pages: &'a Pages<'a>,
 }
@@ -43,7 +43,10 @@ pub fn wanted(
     within_limit(all, posted)
 }
 
-fn of_pull_requests(Naming { context, home, pages }: Naming<'_>, pull_requests: &[PullRequest]) -> Statuses {
+fn of_pull_requests(
+    Naming { context, reviews, pages }: Naming<'_>,
+    pull_requests: &[PullRequest],
+) -> Statuses {
     let mut ranked: BTreeMap<String, (_, PostedStatus)> = BTreeMap::new();
     let mut queued = Vec::new();
     let open: HashSet<_> =
@@ -69,7 +72,7 @@ fn of_pull_requests(Naming { context, home, pages }: Naming<'_>, pull_requests: 
             )
         });
         let mut statuses: Vec<PostedStatus> = own.collect();
-        let url = if let [only] = statuses.as_slice() { only.url.clone() } else { home.to_owned() };
+        let url = if let [only] = statuses.as_slice() { only.url.clone() } else { reviews(record.review()) };
         let summary = status(context.to_owned(), url, record.summary());
         queued.extend(record.merge_queue.iter().map(|(branch, commit)| PostedStatus {
             commit: commit.clone(),
@@ -100,6 +103,16 @@ fn of_pull_requests(Naming { context, home, pages }: Naming<'_>, pull_requests: 
 }
 
 impl PullRequest {
+    /// The change of the plans for its head.
+    pub fn change(&self) -> ChangeId {
+        store::change_id(&["pull request", &self.link.url, &self.head])
+    }
+
+    /// That change, if it has a run to show.
+    pub fn review(&self) -> Option<ChangeId> {
+        self.plans.values().any(|entry| entry.progress.run().is_some()).then(|| self.change())
+    }
+
     /// The outcome that decides whether it can be merged.
     fn summary(&self) -> Outcome {
         if let Some(first) = self.roots.errors.first() {
@@ -164,9 +177,13 @@ fn shown(pushes: &[Pushed]) -> BTreeMap<&str, BTreeMap<&str, &Pushed>> {
     all
 }
 
-fn of_pushes(Naming { context, home, pages }: Naming<'_>, pushes: &[Pushed]) -> Statuses {
+fn of_pushes(Naming { context, reviews, pages }: Naming<'_>, pushes: &[Pushed]) -> Statuses {
     let mut all = Vec::new();
     for workspaces in shown(pushes).into_values() {
+        // A repeat can belong to a later command.
+        let by_push =
+            workspaces.values().filter_map(|push| Some((push.is_repeat, push.at, push.followed.change?)));
+        let change = by_push.min_by_key(|(is_repeat, at, _)| (*is_repeat, *at)).map(|(.., change)| change);
         let own = Vec::from_iter(workspaces.into_values().map(|push| PostedStatus {
             commit: push.tip.sha.clone(),
             context: format!("{context}/{}{PUSH_SUFFIX}", push.name),
@@ -191,7 +208,7 @@ fn of_pushes(Naming { context, home, pages }: Naming<'_>, pushes: &[Pushed]) -> 
         };
         all.push(PostedStatus {
             context: format!("{context}{PUSH_SUFFIX}"),
-            url: if let [only] = subject { only.url.clone() } else { home.to_owned() },
+            url: if let [only] = subject { only.url.clone() } else { reviews(change) },
             outcome: Some(Outcome::new(state, description)),
             ..first.clone()
         });
@@ -254,7 +271,16 @@ mod tests {
     }
 
     fn statuses(pushes: &[Pushed], posted: &Statuses) -> Statuses {
-        wanted(Naming { context: "s", home: "", pages: &|_, _, _| String::new() }, &[], pushes, posted)
+        wanted(
+            Naming {
+                context: "s",
+                reviews: &|change| change.map(|id| id.to_string()).unwrap_or_default(),
+                pages: &|_, _, _| String::new(),
+            },
+            &[],
+            pushes,
+            posted,
+        )
     }
 
     #[test]
@@ -271,6 +297,14 @@ mod tests {
             assert_eq!(all.len(), MAX_PER_COMMIT + 2);
             assert_eq!(["c s (apply)", "c s/w059 (apply)"].map(|name| all[name].state()), [Some(state); 2]);
         }
+    }
+
+    #[test]
+    fn summary_of_several_runs_links_to_their_change() {
+        let change = ChangeId::generate();
+        let mut pushes = [push(0, "c", Pending), push(1, "c", Pending)];
+        pushes.iter_mut().for_each(|push| push.followed.change = Some(change));
+        assert_eq!(statuses(&pushes, &Statuses::new())["c s (apply)"].url, change.to_string());
     }
 
     #[test]
@@ -297,7 +331,11 @@ mod tests {
         let mut closed =
             record(serde_json::json!({ "at": "2020-01-01T00:00:00Z", "head_was_planned": false }));
         closed.plans.insert(WorkspaceId::generate(), Entry::new("w", Progress::Held(Hold::Refused)));
-        let naming = Naming { context: "s", home: "", pages: &|_, _, _| String::new() };
+        let naming = Naming {
+            context: "s",
+            reviews: &|change| change.map(|id| id.to_string()).unwrap_or_default(),
+            pages: &|_, _, _| String::new(),
+        };
         let names = |all: &[PullRequest]| Vec::from_iter(of_pull_requests(naming, all).into_keys());
         assert_eq!(names(std::slice::from_ref(&closed)), ["c s", "c s/w"]);
         assert_eq!(names(&[closed, record(serde_json::Value::Null)]), ["c s"]);

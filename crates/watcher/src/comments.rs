@@ -1,49 +1,33 @@
 //! The text of a pull request's comment.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
+use config::Commenting;
+use engine::repositories::Repository;
 use lifecycle::State;
 use lifecycle::id::{RunId, WorkspaceId};
-use policy::PolicyReport;
 use store::Run;
-use watcher_rules::comment::{Comment, Details, Line, Row};
+use watcher_rules::comment::{Comment, Details, Row};
 use watcher_rules::{Entry, Offer, PullRequest};
 
+use crate::comment_details::{self, Extent};
 use crate::pull_requests::PullRequests;
-use engine::repositories::Repository;
-use engine::{WatcherPort, stored_plan};
 
-/// The maximum number of failures per workspace.
-const MAX_LINES: usize = 100;
-/// The maximum number of steps per workspace, before repeated edits are folded.
-const MAX_STEPS: usize = 500;
 /// How many plans are read for one comment.
-const MAX_PLANS: usize = 100;
+const MAX_PLANS: usize = 500;
+/// Beyond this many, only the details of the last comment are kept.
 const MAX_CACHED: usize = 300;
+
+/// A run, how much of it is shown, and whether with values.
+type Key = (RunId, Extent, bool);
 
 /// Renders comments, and remembers the plans that it has read.
 #[derive(Default)]
 pub(crate) struct Comments {
-    /// For each run and extent: its state, and its details in that state.
-    details: HashMap<(RunId, Extent), (State, Details)>,
-}
-
-/// How much a comment shows of a plan that was compared with a review.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Extent {
-    Differences,
-    /// Someone must decide on the plan, and the pull request's own plan does not tell them what it does.
-    Whole,
-}
-
-impl Extent {
-    fn of(entry: &Entry, number: u64) -> Self {
-        if entry.decision().is_some() && !entry.waits_as_reviewed_in(number) {
-            Self::Whole
-        } else {
-            Self::Differences
-        }
-    }
+    /// The state of each run, and its details in that state.
+    details: HashMap<Key, (State, Details)>,
+    /// The listing after which the forge was last asked, and whether it called the repository private.
+    visibility: Option<(Option<u64>, bool)>,
 }
 
 type Entries<'a> = Vec<(&'a WorkspaceId, &'a Entry)>;
@@ -72,7 +56,46 @@ fn allows_comment(repository: &Repository, id: WorkspaceId) -> Option<bool> {
     repository.planning_workspace(id).map(|(_, config)| config.comment.is_on())
 }
 
+fn wants_values(repository: &Repository, id: WorkspaceId) -> bool {
+    repository.planning_workspace(id).is_some_and(|(_, config)| config.comment == Commenting::Values)
+}
+
 impl Comments {
+    /// Asks once for each listing whether the repository is private, if a workspace has chosen values.
+    pub(crate) async fn read_visibility(
+        &mut self,
+        of: &PullRequests<'_>,
+        listing: Option<u64>,
+    ) -> Result<(), engine::repositories::Error> {
+        if !of.repository.pull_request_settings().any(|config| config.comment == Commenting::Values) {
+            self.visibility = None;
+        } else if self.visibility.is_none_or(|(asked, _)| asked != listing) {
+            of.link.check_reach().await?;
+            let is_private = match of.forge.is_private().await {
+                // A guess would rewrite every comment twice, so none is written until the forge answers.
+                Err(error) if !error.is_permanent() => return Err(error.into()),
+                answer => answer.unwrap_or(false),
+            };
+            self.visibility = Some((listing, is_private));
+        }
+        Ok(())
+    }
+
+    fn is_private(&self) -> bool {
+        self.visibility.is_some_and(|(_, is_private)| is_private)
+    }
+
+    /// The workspaces of a comment that have chosen values, if any, and whether they get them.
+    pub(crate) fn choices_of_values(
+        &self,
+        repository: &Repository,
+        record: &PullRequest,
+    ) -> Option<(Vec<WorkspaceId>, bool)> {
+        let ids = record.plans.keys().chain(record.applies.keys()).copied();
+        let ids = Vec::from_iter(ids.filter(|id| wants_values(repository, *id)));
+        (!ids.is_empty()).then(|| (ids, self.is_private()))
+    }
+
     /// Returns the text, and the plans that it offers to confirm.
     pub(crate) async fn render<'a>(
         &mut self,
@@ -88,26 +111,39 @@ impl Comments {
             .store()
             .runs_with(&Vec::from_iter(entries().filter_map(|(_, entry)| entry.progress.run())))
             .await?;
+        let is_private = self.is_private();
+        let has_values = |id: WorkspaceId| is_private && wants_values(repository, id);
         // Only a workspace that has chosen comments has its addresses published.
-        let detailed = entries().filter(|(id, _)| allows_comment(repository, **id).is_some());
-        let detailed = detailed
-            .filter_map(|(_, entry)| Some((runs.get(&entry.progress.run()?)?, Extent::of(entry, number))));
-        self.read_details(of.context, detailed.collect()).await?;
+        let detailed = |id: WorkspaceId, entry: &Entry| {
+            let run = runs.get(&entry.progress.run()?).filter(|run| comment_details::exist(run))?;
+            allows_comment(repository, id)?;
+            Some((run, (run.id, Extent::of(entry, number), has_values(id))))
+        };
+        self.read_details(of, entries().filter_map(|(id, entry)| detailed(**id, entry)).collect()).await?;
+        let withholds_values = !is_private && entries().any(|(id, _)| wants_values(repository, **id));
         let rows = |entries: Entries<'a>| {
             let rows = entries.into_iter().map(|(id, entry)| {
-                let run = entry.progress.run();
-                let details = run.and_then(|run| self.details.get(&(run, Extent::of(entry, number))));
+                let run = entry.progress.run().and_then(|run| runs.get(&run));
+                let details = detailed(*id, entry).map(|(run, key)| self.current(run, key));
+                let takes_commands = repository.takes_commands_for(*id);
                 Row {
                     entry,
-                    url: run.map(|run| pages.of(*id, &entry.workspace, Some(run))),
+                    url: entry.progress.run().map(|run| pages.of(*id, &entry.workspace, Some(run))),
                     outcome: entry.outcome(),
-                    details: details.map(|(_, details)| details),
-                    change: run.and_then(|run| runs.get(&run)?.options.change),
-                    takes_commands: repository.takes_commands_for(*id),
+                    details: details.flatten(),
+                    is_unread: matches!(details, Some(None)),
+                    counts: run.and_then(|run| Some(run.plan.as_ref()?.counts())),
+                    change: run.and_then(|run| run.options.change),
+                    names_people: takes_commands || has_values(*id),
+                    takes_commands,
                 }
             });
             rows.collect()
         };
+        // The run of a later commit belongs to another change.
+        let own = applies.iter().filter(|(_, entry)| entry.commit.is_none());
+        let first = own.filter_map(|(_, entry)| runs.get(&entry.progress.run()?)).min_by_key(|run| run.seq);
+        let rollout = first.and_then(|run| run.options.change).map(|change| pages.review(Some(change)));
         let obstacle = watcher_rules::comment::obstacle(record)
             .or_else(|| plans.is_empty().then(|| record.lack_of_effect().to_owned()));
         let PullRequest { head, base, starts, .. } = record;
@@ -120,6 +156,9 @@ impl Comments {
             base,
             obstacle: obstacle.as_deref(),
             lacks_statuses,
+            withholds_values,
+            review: record.review().map(|change| pages.review(Some(change))),
+            rollout,
             number,
             is_open: record.closed.is_none(),
             plans: if obstacle.is_some() { Vec::new() } else { rows(plans) },
@@ -136,92 +175,31 @@ impl Comments {
         .render())
     }
 
+    fn current(&self, run: &Run, key: Key) -> Option<&Details> {
+        self.details.get(&key).filter(|(state, _)| *state == run.state).map(|(_, details)| details)
+    }
+
     /// Reads the plans that need a decision, and then the most destructive ones.
     async fn read_details(
         &mut self,
-        context: &WatcherPort,
-        mut runs: Vec<(&Run, Extent)>,
+        of: &PullRequests<'_>,
+        mut runs: Vec<(&Run, Key)>,
     ) -> Result<(), store::Error> {
-        if self.details.len() > MAX_CACHED {
-            self.details.clear();
-        }
-        runs.retain(|(run, _)| run.plan.is_some() || run.error.is_some());
-        runs.sort_by_key(|(run, extent)| {
+        runs.sort_by_key(|(run, (_, extent, _))| {
             let impact = run.plan.as_ref().map(|plan| (plan.destructions, plan.forgets, plan.has_changes));
             (*extent != Extent::Whole, std::cmp::Reverse(impact), run.seq)
         });
-        for (run, extent) in runs.into_iter().take(MAX_PLANS) {
-            if self.details.get(&(run.id, extent)).is_none_or(|(state, ..)| *state != run.state) {
-                let mut details = details(context, run, extent).await?;
-                details.lines.splice(..0, failures(context, run).await?);
-                context.mask_for_forge(run, details.addresses_mut().collect()).await?;
-                for address in details.addresses_mut() {
-                    // A mask's length would tell secrets apart.
-                    while address.contains("*****") {
-                        *address = address.replace("*****", "****");
-                    }
-                }
-                self.details.insert((run.id, extent), (run.state, details));
+        runs.truncate(MAX_PLANS);
+        if self.details.len() > MAX_CACHED {
+            let wanted = HashSet::<Key>::from_iter(runs.iter().map(|(_, key)| *key));
+            self.details.retain(|key, _| wanted.contains(key));
+        }
+        for (run, key @ (_, extent, has_values)) in runs {
+            if self.current(run, key).is_none() {
+                let details = comment_details::read(of, run, extent, has_values).await?;
+                self.details.insert(key, (run.state, details));
             }
         }
         Ok(())
     }
-}
-
-/// Where the run failed, and the names of its failed policies. Messages are left out, because they can quote values.
-async fn failures(context: &WatcherPort, run: &Run) -> Result<Vec<Line>, store::Error> {
-    let line = |action, address| Line::new('!', action, address);
-    let location = run.error.as_deref().and_then(watcher_rules::failure::location);
-    let mut lines: Vec<Line> = location.map(|location| line("error", location)).into_iter().collect();
-    let Some(check) = &run.policy else { return Ok(lines) };
-    let report: PolicyReport =
-        match stored_plan::read(context.store(), check.report, |json| serde_json::from_reader(json)).await {
-            Ok(report) => report,
-            Err(error) if error.is_transient() => return Err(error),
-            Err(_) => return Ok(lines),
-        };
-    let has_passed_check =
-        run.state == State::PolicyChecked || run.state.is_apply_queued() || run.has_launched_apply();
-    for set in report.sets {
-        lines.extend(set.error.map(|_| line("policy", format!("{} could not be loaded", set.name))));
-        let failed = set.policies.iter().filter(|policy| !policy.verdict.is_passed());
-        lines.extend(failed.map(|policy| {
-            let overridden = if has_passed_check && policy.level == policy::EnforcementLevel::SoftMandatory {
-                ", overridden"
-            } else {
-                ""
-            };
-            line("policy", format!("{}/{} failed ({}{overridden})", set.name, policy.name, policy.level))
-        }));
-    }
-    lines.truncate(MAX_LINES);
-    Ok(lines)
-}
-
-/// The planned actions of a run, or how a run after the merge differs from the reviewed ones, or both.
-async fn details(context: &WatcherPort, run: &Run, extent: Extent) -> Result<Details, store::Error> {
-    let mut details = Details::default();
-    let Some(summary) = &run.plan else { return Ok(details) };
-    if let Some(reviewed) = summary.reviewed.as_deref() {
-        let line =
-            |one: &review::Difference| Line::new('!', "differs", format!("{}: {}", one.address, one.detail));
-        details.lines.extend(reviewed.differences.iter().map(line));
-        details.more = reviewed.difference_count.saturating_sub(reviewed.differences.len());
-        if extent == Extent::Differences {
-            return Ok(details);
-        }
-    }
-    match stored_plan::masked_diff(context.store(), run).await {
-        Ok(mut plan) => {
-            details.more += plan.remove_values(MAX_STEPS);
-            details.plan = plan;
-        }
-        Err(error) if error.is_transient() => return Err(error),
-        Err(_) => details.lines.push(Line::new(
-            '!',
-            "review",
-            "cannot be built; open the run to read the plan's log".to_owned(),
-        )),
-    }
-    Ok(details)
 }

@@ -74,8 +74,11 @@ impl Reporter {
         let pages = of.pages();
         let posted = context.store().tracked::<PostedStatus>(key).await?;
         let posted: BTreeMap<_, _> = posted.into_iter().map(|status| (status.name(), status)).collect();
-        let naming =
-            Naming { context: &summary, home: &pages.home, pages: &|id, name, run| pages.of(id, name, run) };
+        let naming = Naming {
+            context: &summary,
+            reviews: &|change| pages.review(change),
+            pages: &|id, name, run| pages.of(id, name, run),
+        };
         let mut wanted = wanted(naming, &settled.records, &settled.pushes, &posted);
         let mut next_lookup = None;
         if of.link.connection.site.kind.profile().has_pipelines {
@@ -89,6 +92,9 @@ impl Reporter {
         }
         let changes = Changes::between(&wanted, &posted);
         self.forget(of, settled, &changes).await?;
+        self.comments.read_visibility(of, settled.listed.map(|(round, _)| round)).await?;
+        crate::sightings::note(of, &settled.records, &posted, |record| self.comment_digest(of, record))
+            .await?;
         let mut unsent =
             outdated_comments(of, &settled.records, |record| self.comment_digest(of, record)).await?;
         unsent.extend(unsent_replies(of, &self.retries).await?);
@@ -145,6 +151,10 @@ impl Reporter {
             Vec::from_iter(entries.map(|(id, _)| *id).filter(|id| of.repository.takes_commands_for(*id)));
         if !commanded.is_empty() {
             digest = Digest::of_json(&(digest, commanded));
+        }
+        // Values are withdrawn from every comment when the repository turns public, or a workspace no longer shows them.
+        if let Some(choices) = self.comments.choices_of_values(of.repository, record) {
+            digest = Digest::of_json(&(digest, choices));
         }
         if self.lacks_statuses(record) { Digest::of(digest.as_bytes()) } else { digest }
     }

@@ -1,13 +1,13 @@
 //! The addresses in the web UI that statuses and comments link to.
 
 use engine::repositories::Repository;
-use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
+use lifecycle::id::{ChangeId, OrganizationId, RunId, WorkspaceId};
 
 use crate::pull_requests::PullRequests;
 
 pub(crate) struct Pages<'a> {
-    /// The list of workspaces.
-    pub(crate) home: String,
+    /// The start of the organization's pages.
+    organization: String,
     repository: &'a Repository,
 }
 
@@ -16,7 +16,7 @@ impl<'a> PullRequests<'a> {
         let of_file = self.context.authorizer().organization_name(OrganizationId::CONFIG_FILE).to_owned();
         let organization = self.link.tenant.as_ref().map_or(&of_file, |tenant| &tenant.organization);
         Pages {
-            home: format!("{}/app/{organization}/workspaces", self.context.address()),
+            organization: format!("{}/app/{organization}", self.context.address()),
             repository: self.repository,
         }
     }
@@ -25,7 +25,14 @@ impl<'a> PullRequests<'a> {
 impl Pages<'_> {
     /// The page of a run, or else of its workspace. `name` serves for a workspace that is no longer watched.
     pub(crate) fn of(&self, id: WorkspaceId, name: &str, run: Option<RunId>) -> String {
-        let (home, name) = (&self.home, self.repository.watches.get(&id).map_or(name, |watch| &watch.name));
-        run.map_or_else(|| format!("{home}/{name}"), |run| format!("{home}/{name}/runs/{run}"))
+        let name = self.repository.watches.get(&id).map_or(name, |watch| &watch.name);
+        let workspace = format!("{}/workspaces/{name}", self.organization);
+        run.map_or(workspace.clone(), |run| format!("{workspace}/runs/{run}"))
+    }
+
+    /// The page of a change, or else the list of workspaces.
+    pub(crate) fn review(&self, change: Option<ChangeId>) -> String {
+        let page = change.map_or("workspaces".to_owned(), |change| format!("changes/{change}"));
+        format!("{}/{page}", self.organization)
     }
 }

@@ -121,7 +121,7 @@ impl PullRequests<'_> {
         commit.merge = Some(merge);
         let refresh = record.refresh(id, config.refresh);
         let message = format!("Pull request #{}: {}", record.link.number, record.link.title);
-        let change = Some(store::change_id(&["pull request", &record.link.url, &record.head]));
+        let change = Some(record.change());
         let plan = PlanOptions { refresh, ..PlanOptions::default() };
         let options = RunOptions { message, plan, commit: Some(commit), change, ..RunOptions::default() };
         let request = RunRequest {

@@ -1,39 +1,90 @@
-//! Masks addresses before they are sent to a forge.
+//! Masks what is sent to a forge.
 
-use store::Run;
+use std::sync::Arc;
+
+use review::PlanDiff;
+use runner::Mask;
+use store::{Records, Run};
 
 use crate::context::Context;
 use crate::logs::secrets;
+use crate::run_data::stored_plan;
+
+/// A run's own secrets, its workspace's, and those for pull requests. A run with the weaker environment knows only the last.
+#[derive(Clone)]
+pub struct ForgeMask(Vec<Arc<Mask>>);
 
 impl Context {
-    /// Masks the addresses of a run's plan with its own secrets, its workspace's, and those for pull requests.
-    pub(crate) async fn mask_for_forge(
-        &self,
-        run: &Run,
-        texts: Vec<&mut String>,
-    ) -> Result<(), store::Error> {
-        if texts.is_empty() {
-            return Ok(());
-        }
+    pub(crate) async fn mask_for_forge(&self, run: &Run) -> Result<ForgeMask, store::Error> {
         let registry = self.repositories.registry().await?;
         let config =
             registry.repositories.values().find_map(|one| Some(one.planning_workspace(run.workspace)?.1));
         let environment = config.and_then(|config| config.environment.as_ref());
         let for_pull_requests: Vec<String> = environment
             .iter()
-            .flat_map(|(_, sensitive)| sensitive.values())
-            .map(|value| value.expose().clone())
+            .flat_map(|(_, sensitive)| sensitive.iter())
+            .filter(|(name, value)| !runner::mask::is_public_variable(name, value.expose()))
+            .map(|(_, value)| value.expose().clone())
             .collect();
         let masks = [
             secrets::mask_of_run(self, run).await?,
             secrets::of_workspace(self, &self.store.workspace(run.workspace).await?).await?,
             secrets::mask_of(for_pull_requests).await?,
         ];
-        for text in texts {
-            for mask in masks.iter().flatten() {
-                *text = mask.masked_address(std::mem::take(text));
-            }
+        Ok(ForgeMask(masks.into_iter().flatten().collect()))
+    }
+}
+
+impl ForgeMask {
+    /// Masks the keys of an address.
+    pub fn address(&self, address: &mut String) {
+        *address = self.apply(std::mem::take(address), Mask::masked_address);
+    }
+
+    /// Masks an error or a report.
+    pub fn message(&self, message: String) -> String {
+        self.apply(message, Mask::masked)
+    }
+
+    fn apply(&self, text: String, masked: fn(&Mask, String) -> String) -> String {
+        let mut text = self.0.iter().fold(text, |text, mask| masked(mask, text));
+        // A mask's length would tell secrets apart.
+        while text.contains("*****") {
+            text = text.replace("*****", "****");
         }
-        Ok(())
+        text
+    }
+
+    /// The diff of the run's plan, with values of up to `max_bytes`. The plan is masked before it is compared, because a diff
+    /// divides and decodes its values.
+    pub async fn diff(&self, store: &Records, run: &Run, max_bytes: usize) -> Result<PlanDiff, store::Error> {
+        let Some((json, shown)) = run.plan.as_ref().and_then(|plan| plan.plan_json.zip(plan.shown_json()))
+        else {
+            return Ok(PlanDiff::default());
+        };
+        let plan = stored_plan::Reviewed::open(store.blobs(), shown, json).await?;
+        let masks = self.clone();
+        let diff = async_util::spawn_blocking(move || {
+            masks.compare(&plan, max_bytes).map_err(|error| error.to_string())
+        });
+        let diff = diff.await.map_err(|_| store::Error::Closed)?;
+        diff.map_err(|reason| store::Error::Damaged { id: format!("plan {json}"), reason })
+    }
+
+    fn compare(
+        &self,
+        plan: &stored_plan::Reviewed,
+        max_bytes: usize,
+    ) -> Result<PlanDiff, Box<dyn std::error::Error>> {
+        if plan.size() > PlanDiff::MAX_PLAN_BYTES {
+            let mut outline = PlanDiff::of_stream(|| plan.diff_reader(), plan.size())?;
+            outline.remove_values();
+            return Ok(outline);
+        }
+        let [original, mut masked] = plan.copies()?;
+        for mask in &self.0 {
+            mask.apply_to_plan(&mut masked)?;
+        }
+        Ok(PlanDiff::read_masked(&original, (masked != original).then_some(&masked), max_bytes)?)
     }
 }

@@ -9,4 +9,5 @@ pub(crate) mod secrets;
 pub(crate) mod state;
 pub(crate) mod watch;
 
+pub use for_forge::ForgeMask;
 pub use former::FormerSecrets;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::{BufReader, Read};
 
-use review::{Json, MaskedPlan, PlanDiff, Review};
+use review::{Json, MaskedPlan, Review};
 use serde::Deserialize;
 use store::{Blob, Blobs, Digest, Records, Run};
 
@@ -46,6 +46,14 @@ impl Reviewed {
         self.reader_with(true)
     }
 
+    /// Reads the original and the shown plan, which have the same length. It blocks.
+    pub(crate) fn copies(&self) -> std::io::Result<[Vec<u8>; 2]> {
+        let mut copies = [Vec::new(), Vec::new()];
+        self.original.as_ref().unwrap_or(&self.shown).reader().read_to_end(&mut copies[0])?;
+        self.shown.reader().read_to_end(&mut copies[1])?;
+        Ok(copies)
+    }
+
     fn reader_with(&self, is_for_diff: bool) -> BufReader<Box<dyn Read + '_>> {
         let masked =
             self.original.as_ref().map(|original| MaskedPlan::new(original.reader(), self.shown.reader()));
@@ -76,19 +84,6 @@ pub async fn masked_review(store: &Records, run: &Run) -> Result<Option<Review>,
         return Ok(None);
     };
     read(store, json, |json| Review::read(json)).await.map(Some)
-}
-
-/// Returns the diff of the run's plan, with secrets masked. Empty if it has no plan.
-pub async fn masked_diff(store: &Records, run: &Run) -> Result<PlanDiff, store::Error> {
-    let Some((json, masked)) =
-        run.plan.as_ref().and_then(|plan| Some((plan.plan_json?, plan.masked_plan_json)))
-    else {
-        return Ok(PlanDiff::default());
-    };
-    let plan = Reviewed::open(store.blobs(), masked.unwrap_or(json), json).await?;
-    let diff = async_util::spawn_blocking(move || PlanDiff::of_stream(|| plan.diff_reader(), plan.size()));
-    let diff = diff.await.map_err(|_| store::Error::Closed)?;
-    diff.map_err(|error| store::Error::Damaged { id: format!("plan {json}"), reason: error.to_string() })
 }
 
 /// Returns the root module's variables in a plan.

@@ -1,7 +1,7 @@
-//! Prints edits for a terminal.
+//! Prints edits for a terminal, and their lines for a comment.
 
 use super::{Block, Edits, Listed, Row, SharedWarning};
-use crate::{Action, LineKind, StepKind, printable};
+use crate::{Action, Line, LineKind, StepKind, printable};
 
 /// More addresses of a repeated edit are counted.
 const MAX_ADDRESSES: usize = 3;
@@ -160,8 +160,23 @@ impl Printer<'_> {
 
     /// Prints one line of a diff, or the lines of a fold.
     #[must_use]
-    pub fn row(&self, Row { line, scope }: &Row) -> Vec<String> {
-        let indent = " ".repeat(6 + 2 * line.depth);
+    pub fn row(&self, row: &Row) -> Vec<String> {
+        self.marked(row, &" ".repeat(6 + 2 * row.line.depth), row.line.kind.mark())
+    }
+
+    /// Prints a line with its mark in the first column, where a forge colors it. A changed value has a line for each side.
+    #[must_use]
+    pub fn diff_rows(&self, Row { line, scope }: &Row) -> Vec<String> {
+        let sides = line.sides().map_or_else(|| vec![line.clone()], Vec::from);
+        let print = |line: Line| {
+            let mark = if line.kind == LineKind::Changed { "!" } else { line.kind.mark() };
+            let indent = format!("{mark} {}", "  ".repeat(line.depth));
+            self.marked(&Row { line, scope: scope.clone() }, &indent, " ")
+        };
+        sides.into_iter().flat_map(print).collect()
+    }
+
+    fn marked(&self, Row { line, scope }: &Row, indent: &str, mark: &str) -> Vec<String> {
         let scope = self.aside(Tone::Changed, scope);
         let tone = match line.kind {
             LineKind::Removed => Tone::Removed,
@@ -190,8 +205,8 @@ impl Printer<'_> {
             }
         }
         let text = match line.kind {
-            LineKind::Changed => format!("{} {head}{changed}{tail}", (self.paint)(tone, "~")),
-            kind => (self.paint)(tone, &format!("{} {head}{changed}{tail}", kind.mark())),
+            LineKind::Changed => format!("{} {head}{changed}{tail}", (self.paint)(tone, mark)),
+            _ => (self.paint)(tone, &format!("{mark} {head}{changed}{tail}")),
         };
         let note = if line.note.is_empty() {
             String::new()

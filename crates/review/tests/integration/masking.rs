@@ -1,13 +1,17 @@
-//! Whatever is sensitive, the review of a recorded plan still shows what Terraform shows, except for credentials.
+//! Whatever is sensitive, the review of a recorded plan still shows what Terraform shows, except for credentials. A pull
+//! request's comment has none of those either.
 
 use std::collections::BTreeSet;
 
+use lifecycle::id::RunId;
 use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::RngSeed;
 use review::{Maskable, PlanDiff, stored_diff};
 use runner::Mask;
 use serde_json::{Value, json};
+use watcher_rules::comment::{Comment, Details, Row};
+use watcher_rules::{Entry, Followed, Progress};
 
 use crate::differential::shown;
 use crate::facts::{Facts, of_plan_text};
@@ -60,6 +64,39 @@ fn diff(plan: &str, secrets: &[String]) -> PlanDiff {
     stored_diff::read(&stored.unwrap()).unwrap()
 }
 
+/// A pull request's comment with the plan's values.
+fn comment(plan: PlanDiff) -> String {
+    let entry = Entry::new("dev", Progress::Started(Followed::planning(RunId::generate())));
+    let details = Details { has_values: true, plan, ..Details::default() };
+    let row = Row {
+        entry: &entry,
+        url: None,
+        outcome: entry.outcome(),
+        details: Some(&details),
+        is_unread: false,
+        counts: None,
+        change: None,
+        names_people: true,
+        takes_commands: false,
+    };
+    let comment = Comment {
+        head: "abc",
+        base: "main",
+        obstacle: None,
+        lacks_statuses: false,
+        withholds_values: false,
+        review: None,
+        rollout: None,
+        number: 1,
+        is_open: true,
+        plans: vec![row],
+        starts: Vec::new(),
+        notes: Vec::new(),
+        applies: Vec::new(),
+    };
+    comment.render().0
+}
+
 fn actions(diff: &PlanDiff) -> Vec<String> {
     diff.steps().0.iter().map(|(step, _)| step.phrase(false)).collect()
 }
@@ -110,6 +147,10 @@ fn check(name: &str, planted: Index, picks: &[(Index, bool, Source)]) {
         "{credentials:?}"
     );
     let hidden = Vec::from_iter(credentials.iter().chain(&secrets));
+    let comment = comment(diff.clone());
+    let is_posted = |secret: &&String| secret.len() >= 6 && comment.contains(&format!("= \"{secret}\""));
+    assert!(!comment.contains(GENERATED) && !comment.contains("S3CRET"), "{comment}");
+    assert_eq!(hidden.iter().copied().find(is_posted), None, "{comment}");
     let edits = grouped([diff]);
     let ours = shown(&edits, 0);
     for (key, printed) in of_plan_text(&text) {
@@ -148,6 +189,12 @@ proptest! {
         let names = Vec::from_iter(FILES.keys().filter_map(|path| path.strip_suffix(".json")));
         check(names[plan.index(names.len())], planted, &picks);
     }
+}
+
+#[test]
+fn comment_has_the_values_of_a_recorded_plan() {
+    let comment = comment(diff(&FILES["terraform/tag-and-open-database/prod.json"], &[]));
+    assert!(comment.contains("0.0.0.0/0") && comment.contains("+   tags_all.Team = \"payments\""), "{comment}");
 }
 
 #[test]

@@ -1,27 +1,32 @@
 //! The pull request comment, in Markdown.
 
+mod approvals;
+mod check_table;
+mod details;
+mod edits;
+mod groups;
 mod rollout;
+mod workspaces;
 
 use std::fmt::Write as _;
 
 use lifecycle::id::ChangeId;
-use review::edits::{Block, Grouper};
-use review::{Action, PlanDiff, StepKind};
-use vcs_types::{Outcome, StatusState};
+use review::Counts;
+use vcs_types::Outcome;
 
-use crate::markdown::{code, one_line};
+use crate::markdown::{code, names};
 use crate::offer::Offer;
 use crate::records::{Entry, Provisional};
 
+pub use details::{Details, Line};
 pub use rollout::result_after_merge;
 
-/// GitHub allows 65,536 characters.
-const MAX_BYTES: usize = 60_000;
-const MAX_ROWS: usize = 100;
-/// The maximum number of lines in one code block.
-const MAX_LINES: usize = 100;
-/// The maximum number of addresses named for a repeated edit.
-const MAX_ADDRESSES: usize = 2;
+/// GitHub allows 65,536 characters, and the other forges more. A table or a list can end a little beyond its room.
+const MAX_BYTES: usize = 58_000;
+/// The room that a large rollout leaves for the plans before the merge.
+const KEPT_FOR_PLANS: usize = 8_000;
+/// The room that a table has even if destructions need it.
+const MIN_TABLE_BYTES: usize = 1_000;
 const MAX_NOTES: usize = 20;
 const MAX_STARTS: usize = 20;
 
@@ -36,6 +41,12 @@ pub struct Comment<'a> {
     pub obstacle: Option<&'a str>,
     /// Whether the forge refuses the head's statuses.
     pub lacks_statuses: bool,
+    /// Whether a workspace has chosen values, and gets none because the repository is public.
+    pub withholds_values: bool,
+    /// The page of the plans, if there are any.
+    pub review: Option<String>,
+    /// The page of the runs after the merge.
+    pub rollout: Option<String>,
     /// The pull request's number.
     pub number: u64,
     /// Whether it is open.
@@ -61,8 +72,14 @@ pub struct Row<'a> {
     pub outcome: Outcome,
     /// The plan's details, if loaded.
     pub details: Option<&'a Details>,
+    /// Whether they were not loaded because the comment has too many plans.
+    pub is_unread: bool,
+    /// The counts of its plan.
+    pub counts: Option<Counts>,
     /// The run's change, if loaded.
     pub change: Option<ChangeId>,
+    /// Whether the comment may name the users and rules that the run waits for.
+    pub names_people: bool,
     /// Whether comments can plan the workspace, and confirm its plans.
     pub takes_commands: bool,
 }
@@ -77,40 +94,14 @@ impl Row<'_> {
     }
 }
 
-/// What a comment says about a run.
-#[derive(Debug, Clone, Default, PartialEq)]
-pub struct Details {
-    /// Failures, or differences from the reviewed plan.
-    pub lines: Vec<Line>,
-    /// The plan, [without its values](PlanDiff::remove_values).
-    pub plan: PlanDiff,
-    /// How many further lines and steps there are.
-    pub more: usize,
-}
-
-impl Details {
-    /// The texts that may contain secrets.
-    pub fn addresses_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        self.lines.iter_mut().map(|line| &mut line.address).chain(self.plan.addresses_mut())
-    }
-}
-
-/// A planned action, a failure, or a difference from the reviewed plan.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Line {
-    /// `-` for an action that destroys something, `+` for one that only creates, `#` for a remark, and otherwise `!`.
-    pub mark: char,
-    /// Such as `replace`.
-    pub action: String,
-    /// The address of the resource or output.
-    pub address: String,
-}
-
-impl Line {
-    /// Creates a line.
-    pub fn new(mark: char, action: &str, address: String) -> Self {
-        Self { mark, action: action.to_owned(), address }
-    }
+/// The parts of a comment about the plans, or about the runs after the merge.
+struct Section<'r> {
+    /// The edits and the checks.
+    review: String,
+    /// The table of workspaces, and the commands for them.
+    results: String,
+    /// The rows that had room, with their details.
+    shown: Vec<&'r Row<'r>>,
 }
 
 /// The hidden first line, by which Signalbox finds its comment.
@@ -130,7 +121,7 @@ impl Comment<'_> {
         let all = Vec::from_iter(self.applies.iter().map(|row| row.entry));
         let is_listed = |name: &str| all.iter().any(|entry| entry.workspace == name);
         for row in &mut self.applies {
-            row.outcome.description = result_after_merge(row.entry, row.takes_commands, &is_listed);
+            row.outcome.description = result_after_merge(row.entry, row.names_people, &is_listed);
         }
         for rows in [&mut self.plans, &mut self.applies] {
             rows.sort_by_key(|row| {
@@ -143,7 +134,10 @@ impl Comment<'_> {
             format!("### Terraform plan for {}\n\n", code(self.head.get(..10).unwrap_or(self.head)));
         let _ = match self.obstacle {
             Some(obstacle) => writeln!(text, "{obstacle}.\n"),
-            None => writeln!(text, "Plans show the result of merging into {}.\n", code(self.base)),
+            None => {
+                let link = self.review.as_ref().map(|url| format!(" [Open the review]({url})"));
+                writeln!(text, "{}{}\n", workspaces::headline(&self.plans), link.unwrap_or_default())
+            }
         };
         if self.lacks_statuses {
             text += ":warning: The statuses of this commit are missing or outdated, because they were refused. \
@@ -161,21 +155,48 @@ impl Comment<'_> {
             let _ = writeln!(text, "\nThere are {} more.", self.notes.len() - MAX_NOTES);
         }
         text += if self.notes.is_empty() { "" } else { "\n" };
-        let limit = if self.applies.is_empty() { MAX_BYTES } else { MAX_BYTES * 2 / 3 };
-        self.section(&mut text, &self.plans, limit);
-        self.further_runs(&mut text);
-        if self.is_open && self.plans.iter().any(|row| row.takes_commands) {
-            text += "\nComment `signalbox plan` to plan again. Nothing is applied before the merge; afterwards, this comment \
-                     shows the next step.\n";
+        let mut end = String::new();
+        self.further_runs(&mut end);
+        self.footnotes(&mut end);
+        let offer = self.after_merge(&mut end, MAX_BYTES.saturating_sub(text.len() + KEPT_FOR_PLANS));
+        if !self.plans.is_empty() {
+            let mut approvers = String::new();
+            approvals::before_merge(&mut approvers, &self.plans);
+            let room = MAX_BYTES.saturating_sub(text.len() + approvers.len() + end.len());
+            let Section { review, results, .. } = self.section(&self.plans, false, room);
+            text.extend([review, approvers, results]);
         }
+        (text + &end, offer)
+    }
+
+    /// Adds the rollout, so that `text` stays within `limit`, and returns the plans that it offers.
+    fn after_merge(&self, text: &mut String, limit: usize) -> Offer {
         if self.applies.is_empty() {
-            return (text, Offer::default());
+            return Offer::default();
         }
-        text += "\n### After the merge\n\n";
-        rollout::progress(&mut text, &self.applies);
-        let shown = self.section(&mut text, &self.applies, MAX_BYTES - rollout::MAX_BYTES);
-        let offer = rollout::next_steps(&mut text, self.number, &self.applies, &shown);
-        (text, offer)
+        *text += "\n### After the merge\n\n";
+        rollout::progress(text, &self.applies);
+        text.extend(self.rollout.as_ref().map(|url| format!("[Open the rollout]({url})\n")));
+        let mut reviews = String::new();
+        approvals::after_merge(&mut reviews, &self.applies);
+        let room = limit.saturating_sub(text.len() + reviews.len() + rollout::MAX_BYTES);
+        let Section { review, results, shown } = self.section(&self.applies, true, room);
+        text.extend([results, review, reviews]);
+        rollout::next_steps(text, self.number, &self.applies, &shown)
+    }
+
+    fn footnotes(&self, text: &mut String) {
+        if self.obstacle.is_none() {
+            let _ = write!(text, "\nPlans show the result of merging into {}.", code(self.base));
+            if self.withholds_values {
+                *text += " Values and messages are left out, because the forge does not say that this repository is private.";
+            }
+            *text += "\n";
+        }
+        if self.is_open && self.plans.iter().any(|row| row.takes_commands) {
+            *text += "\nComment `signalbox plan` to plan again. Nothing is applied before the merge; afterwards, this comment \
+                      shows the next step.\n";
+        }
     }
 
     fn further_runs(&self, text: &mut String) {
@@ -196,69 +217,43 @@ impl Comment<'_> {
         );
     }
 
-    /// Returns the rows that had room, with their details.
-    fn section<'r>(&self, text: &mut String, rows: &'r [Row<'r>], limit: usize) -> Vec<&'r Row<'r>> {
-        if rows.is_empty() {
-            return Vec::new();
+    /// Destructions get their room first, and the other edits what the tables leave.
+    fn section<'r>(&self, rows: &'r [Row<'r>], is_after_merge: bool, room: usize) -> Section<'r> {
+        let layout = edits::Layout::of(rows, is_after_merge);
+        let spare = room.saturating_sub(layout.bytes_of_destructions());
+        let share = |parts: usize| (spare / parts).max(MIN_TABLE_BYTES);
+        let checks = check_table::render(rows, is_after_merge, share(5));
+        // After the merge, a command covers only the workspaces in the table.
+        let (mut results, listed) = workspaces::table(rows, share(if is_after_merge { 2 } else { 4 }));
+        if !is_after_merge && rows.len() > 1 && rows.iter().all(workspaces::is_redundant) {
+            results =
+                format!("\n<details><summary>Each workspace's result</summary>\n{results}\n</details>\n");
         }
-        *text += "| Workspace | Result |\n|---|---|\n";
-        let (table_limit, mut listed) = (text.len().midpoint(limit), 0);
-        for row in rows.iter().take(MAX_ROWS) {
-            if text.len() > table_limit {
-                break;
-            }
-            let name = code(row.workspace());
-            let name = row.url.as_ref().map_or(name.clone(), |url| format!("[{name}]({url})"));
-            let symbol = match row.outcome.state {
-                _ if row.entry.is_undone => "↩️",
-                StatusState::Success => "✅",
-                StatusState::Pending => "⏳",
-                StatusState::Canceled => "🚫",
-                StatusState::Failure => "❌",
-            };
-            let _ = writeln!(text, "| {name} | {symbol} {} |", row.outcome.description);
-            listed += 1;
-        }
-        if rows.len() > listed {
-            let _ = writeln!(text, "\nNot listed: {}.", text::count(rows.len() - listed, "more workspace"));
-        }
-        let rows = &rows[..listed];
-        let (mut omits, mut shown) = (false, Vec::from_iter(rows.iter().map(Some)));
-        for group in groups(rows) {
-            omits |= text.len() > limit;
-            if !omits {
-                code_block(text, rows, &group, limit);
-            }
-            if text.len() > limit {
-                group.rows.iter().for_each(|index| shown[*index] = None);
+        let limit = results.len() + share(8);
+        for row in &rows[..listed] {
+            if results.len() <= limit {
+                self.commands(&mut results, row);
             }
         }
-        for row in rows {
-            if text.len() <= limit {
-                self.commands(text, row);
-            }
-        }
-        let behind: Vec<_> = rows
-            .iter()
-            .filter(|row| row.entry.has_unapplied_base && row.has_details())
-            .map(|row| code(row.workspace()))
-            .collect();
+        let behind = rows.iter().filter(|row| row.entry.has_unapplied_base && row.has_details());
+        let behind = Vec::from_iter(behind.map(Row::workspace));
         if !behind.is_empty() {
-            let names = if behind.len() > MAX_STARTS {
-                text::count(behind.len(), "workspace")
-            } else {
-                text::listed(&behind, "and")
-            };
             let _ = writeln!(
-                text,
-                "\nFor {names}, this includes changes on {} that have not been applied yet.",
+                results,
+                "\nFor {}, this includes changes on {} that have not been applied yet.",
+                names(behind),
                 code(self.base)
             );
         }
-        if omits {
-            *text += "\nFurther changes are not listed. See the runs.\n";
+        let unread = rows.iter().filter(|row| row.is_unread).count();
+        if unread > 0 {
+            let _ = writeln!(results, "\nThe edits of {} are not listed.", text::count(unread, "workspace"));
         }
-        shown.into_iter().flatten().collect()
+        let page = if is_after_merge { &self.rollout } else { &self.review };
+        let link = page.as_ref().map_or("the runs".to_owned(), |url| format!("[the review]({url})"));
+        let (edits, incomplete) = layout.render(room.saturating_sub(checks.len() + results.len()), &link);
+        let shown = rows[..listed].iter().enumerate().filter(|(index, _)| !incomplete.contains(index));
+        Section { review: edits + &checks, results, shown: shown.map(|(_, row)| row).collect() }
     }
 
     fn commands(&self, text: &mut String, row: &Row<'_>) {
@@ -283,96 +278,10 @@ impl Comment<'_> {
     }
 }
 
-fn code_block(text: &mut String, rows: &[Row<'_>], group: &Group, limit: usize) {
-    let names = group.rows.iter().map(|index| code(rows[*index].workspace())).collect::<Vec<_>>().join(", ");
-    let heading = match group.rows.len() {
-        1 => format!("**{names}**"),
-        many if text.len() + names.len() > limit => format!("**{many} further workspaces**"),
-        many => format!("**{many} workspaces:** {names}"),
-    };
-    // Each line begins with its mark, so no address can close the fence or be read as a GitLab quick action.
-    let _ = writeln!(text, "\n{heading}\n\n```diff");
-    let mut omitted = 0;
-    for (index, Line { mark, action, address }) in group.lines.iter().enumerate() {
-        if text.len() > limit || index >= MAX_LINES {
-            omitted += usize::from(!action.is_empty());
-        } else {
-            let _ = writeln!(text, "{mark} {:<8} {}", one_line(action), one_line(address));
-        }
-    }
-    if omitted > 0 {
-        let _ = writeln!(text, "# and {omitted} more");
-    }
-    *text += "```\n";
-}
-
 fn destroys(row: &Row<'_>) -> bool {
     row.details.is_some_and(|details| details.plan.is_destructive())
+        || row.is_unread && row.counts.is_some_and(|counts| counts.destructions + counts.forgets > 0)
         || row.entry.decision().is_some_and(|(_, plan)| plan.is_destructive)
-}
-
-/// Workspaces, and the lines that they share.
-struct Group {
-    /// Indexes into the rows.
-    rows: Vec<usize>,
-    lines: Vec<Line>,
-}
-
-/// Groups the plans by edit, as the page of a change does. Destructive groups come first, and then the smallest.
-fn groups(rows: &[Row<'_>]) -> Vec<Group> {
-    let (mut grouper, mut remarks) = (Grouper::default(), Vec::<Group>::new());
-    for (index, details) in rows.iter().enumerate().filter_map(|(index, row)| Some((index, row.details?))) {
-        grouper.add(index, details.plan.clone());
-        let more = (details.more > 0).then(|| Line::new('#', "and", format!("{} more", details.more)));
-        let lines: Vec<_> = details.lines.iter().cloned().chain(more).collect();
-        // What is not listed cannot be compared.
-        match remarks.iter_mut().find(|group| group.lines == lines && details.more == 0) {
-            Some(group) => group.rows.push(index),
-            None => remarks.push(Group { rows: vec![index], lines }),
-        }
-    }
-    let edits = grouper.finish();
-    let checks = edits.warnings.into_iter().map(|check| Group {
-        lines: check
-            .warning
-            .places
-            .iter()
-            .map(|address| Line::new('!', "check", format!("{address} failed")))
-            .collect(),
-        rows: check.plans,
-    });
-    let sections = edits.sections.into_iter().map(|section| Group {
-        lines: section.blocks.iter().flat_map(block_lines).collect(),
-        rows: section.plans,
-    });
-    let mut groups: Vec<Group> = Vec::new();
-    for group in remarks.into_iter().chain(checks).chain(sections).filter(|group| !group.lines.is_empty()) {
-        match groups.iter_mut().find(|other| other.rows == group.rows) {
-            Some(other) => other.lines.extend(group.lines),
-            None => groups.push(group),
-        }
-    }
-    for group in &mut groups {
-        // A destruction must not be cut off.
-        group.lines.sort_by_key(|line| (line.mark != '-', line.mark == '#' && !line.action.is_empty()));
-    }
-    groups.sort_by_key(|group| (group.lines[0].mark != '-', group.rows.len(), group.rows[0]));
-    groups
-}
-
-fn block_lines(block: &Block) -> Vec<Line> {
-    let (mark, action) = match (block.kind, &block.action) {
-        (StepKind::Output, Action::Destroy) => ('!', "remove"),
-        (_, Action::Create) => ('+', "create"),
-        (_, action) => (if block.is_destructive() { '-' } else { '!' }, action.as_str()),
-    };
-    match block.address() {
-        Some(address) if block.note.is_empty() => vec![Line::new(mark, action, address.to_owned())],
-        Some(address) => vec![Line::new(mark, action, format!("{address} ({})", block.note))],
-        None => {
-            vec![Line::new(mark, action, block.title()), Line::new('#', "", block.addresses(MAX_ADDRESSES))]
-        }
-    }
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
+use checks::{Check, Finding, Level, Place, Report, Source, Summary, Verdict};
 use lifecycle::id::RunId;
+use review::PlanDiff;
+use serde_json::{Value, json};
+use vcs_types::StatusState;
 
 use super::*;
 use crate::{Decision, Followed, Progress, Wait};
@@ -14,7 +18,17 @@ fn entry(workspace: &str, state: StatusState, description: &str, wait: Option<Wa
 
 fn row_of<'a>(entry: &'a Entry, details: Option<&'a Details>) -> Row<'a> {
     let url = Some("https://signalbox.example/run".into());
-    Row { entry, url, outcome: entry.outcome(), details, change: None, takes_commands: true }
+    Row {
+        entry,
+        url,
+        outcome: entry.outcome(),
+        details,
+        is_unread: false,
+        counts: Some(Counts::default()),
+        change: None,
+        names_people: true,
+        takes_commands: true,
+    }
 }
 
 fn row<'a>(workspace: &str, details: &'a Details) -> Row<'a> {
@@ -27,6 +41,9 @@ fn comment<'a>(plans: Vec<Row<'a>>, applies: Vec<Row<'a>>) -> Comment<'a> {
         base: "main",
         obstacle: None,
         lacks_statuses: false,
+        withholds_values: false,
+        review: Some("https://signalbox.example/review".into()),
+        rollout: None,
         number: 1,
         is_open: applies.is_empty(),
         plans,
@@ -51,9 +68,162 @@ fn plan(action: &str, address: &str, count: usize, value: &str) -> Details {
     let resources: Vec<_> = (0..count)
         .map(|n| serde_json::json!({ "address": format!("{address}{n}"), "change": change }))
         .collect();
-    let json = serde_json::json!({ "terraform_version": "1", "resource_changes": resources }).to_string();
+    details_of(&resources, false)
+}
+
+fn details_of(resources: &[Value], has_values: bool) -> Details {
+    let json = json!({ "terraform_version": "1", "resource_changes": resources }).to_string();
     let mut plan = PlanDiff::read(json.as_bytes(), usize::MAX).unwrap();
-    Details { more: plan.remove_values(1000), plan, lines: Vec::new() }
+    if !has_values {
+        plan.remove_values();
+    }
+    Details { has_values, plan, ..Details::default() }
+}
+
+fn resource(action: &str, address: &str, before: Value, after: Value) -> Value {
+    json!({ "address": address, "change": { "actions": [action], "before": before, "after": after } })
+}
+
+fn replicas(count: u32) -> Value {
+    resource("update", "app.web", json!({ "replicas": 2 }), json!({ "replicas": count }))
+}
+
+fn hook(name: &str, result: Verdict, report: Report) -> Check {
+    Check { source: Source::Hook, name: name.to_owned(), when: None, result, enforcement: None, report }
+}
+
+fn finding(message: &str) -> Report {
+    let place = Some(Place { path: "a|b/main.tf".to_owned(), line: Some(41) });
+    let finding = Finding {
+        level: Level::Error,
+        place,
+        rule: "rule-7".to_owned(),
+        message: message.to_owned(),
+        text: String::new(),
+        url: None,
+    };
+    Report { findings: vec![finding], ..Report::default() }
+}
+
+#[test]
+fn values_appear_only_for_the_workspaces_that_show_them() {
+    let mut open = details_of(&[replicas(20)], true);
+    let mut closed = details_of(&[replicas(77)], false);
+    for (details, word) in [(&mut open, "shown"), (&mut closed, "SECRET")] {
+        details
+            .add_error(&format!("terraform plan exited with 1: Invalid, on main.tf line 11\n{word} detail"));
+        let summary = Summary { line: format!("{word} line"), text: format!("{word} text"), url: None };
+        details.checks =
+            vec![hook("scan", Verdict::Failed, Report { summary, ..finding(&format!("{word} finding")) })];
+        details.files = Some("https://forge.example/files".to_owned());
+    }
+    let (text, _) = comment(vec![row("closed", &closed), row("open", &open)], vec![]).render();
+    for expected in [
+        "-   replicas = 2\n+   replicas = 20\n",
+        "!          shown detail\n",
+        "! error    main.tf line 11\n",
+        "❌ failed in `closed` and `open`: 2 errors",
+        "`open`: shown line",
+        "`open`: shown finding (`rule-7`), [`a\\|b/main.tf:41`](https://forge.example/files/a%7Cb/main.tf#L41)",
+        "`closed`: [`a\\|b/main.tf:41`]",
+        "    shown text\n",
+    ] {
+        assert!(text.contains(expected), "{expected} in {text}");
+    }
+    assert!(!text.contains("SECRET") && !text.contains("77"), "{text}");
+}
+
+#[test]
+fn results_are_folded_unless_one_has_a_remark() {
+    let planned = "Planned: 0 to add, 0 to change, 0 to destroy";
+    for (remark, is_folded) in
+        [("", true), ("; the apply will need approval", true), ("; not refreshed", false)]
+    {
+        let entries =
+            ["", remark].map(|end| entry("w", StatusState::Success, &format!("{planned}{end}"), None));
+        let (text, _) = comment(entries.iter().map(|entry| row_of(entry, None)).collect(), vec![]).render();
+        assert_eq!(text.contains("<summary>Each workspace"), is_folded, "{text}");
+    }
+}
+
+#[test]
+fn unusual_value_comes_first() {
+    let [usual, unusual] = [5, 50].map(|count| details_of(&[replicas(count)], true));
+    let (text, _) = comment(vec![row("a", &usual), row("b", &usual), row("c", &unusual)], vec![]).render();
+    let first = "**Look at this first:** only `c`\n\n```diff\n! differs  app.web\n-   replicas = 2\n+   replicas = 50\n";
+    assert!(text.find(first).is_some_and(|at| at < text.find("**3 workspaces:** ").unwrap()), "{text}");
+}
+
+#[test]
+fn values_and_reports_cannot_become_markup() {
+    let hostile = "```\n/merge\n@all <img> https://a.example | </details>";
+    let before = json!({ "script": format!("{hostile}\nold") });
+    let after = json!({ "script": format!("{hostile}\nnew") });
+    let mut details = details_of(&[resource("update", "a.b", before, after)], true);
+    details.add_error(hostile);
+    let summary = Summary { line: hostile.to_owned(), text: hostile.to_owned(), url: None };
+    details.checks = vec![hook("a|b", Verdict::Failed, Report { summary, ..finding(hostile) })];
+    let (text, _) = comment(vec![row("a", &details)], vec![]).render();
+    let mut is_fenced = false;
+    for line in text.lines() {
+        is_fenced ^= line.starts_with("```");
+        if is_fenced && !line.starts_with("```") {
+            assert!(line.starts_with(['+', '-', '!', '#']) || line.starts_with("    "), "{line}");
+        } else {
+            let marks = ["@all", "<img>", "https://a.example", "</details>"];
+            assert!(!line.starts_with('/') && !marks.iter().any(|mark| line.contains(mark)), "{line}");
+            assert!(!line.starts_with('|') || line.replace("\\|", "").matches('|').count() == 3, "{line}");
+        }
+    }
+    assert!(!is_fenced && text.contains("@all"), "{text}");
+}
+
+#[test]
+fn two_hundred_workspaces_fit_with_every_destruction() {
+    let all = Vec::from_iter((0..200).map(|number| {
+        let name = format!("payments-production-eu-west-{number:03}");
+        let lost = |kind: &str| format!("module.storage.aws_{kind}.archive[\"tenant-{number:03}\"]");
+        let mut resources = Vec::from_iter(
+            ["s3_bucket", "kms_key"].map(|kind| resource("delete", &lost(kind), json!({}), Value::Null)),
+        );
+        resources.extend((0..20).map(|own| {
+            let value = |word: &str| json!({ "policy": format!("{word} {number} {own}\n").repeat(30) });
+            resource("update", &format!("aws_iam_policy.p{number}_{own}"), value("old"), value("new"))
+        }));
+        let mut details = details_of(&resources, true);
+        details.checks = Vec::from_iter((0..30).map(|check| {
+            hook(
+                &format!("check-{check}"),
+                Verdict::Failed,
+                finding(&format!("{number} {}", "[long] ".repeat(50))),
+            )
+        }));
+        (name, lost("s3_bucket"), lost("kms_key"), details)
+    }));
+    let (text, _) =
+        comment(all.iter().map(|(name, .., details)| row(name, details)).collect(), vec![]).render();
+    assert!(
+        text.len() < 65_000 && text.contains("[the review](https://signalbox.example/review)"),
+        "{}",
+        text.len()
+    );
+    for (name, bucket, key, _) in &all {
+        let listed = format!("**Destructive:** `{name}`\n\n```diff\n");
+        let block =
+            text.split_once(&listed).and_then(|(_, rest)| rest.split("```").next()).unwrap_or_default();
+        assert!(block.contains(bucket) && block.contains(key), "{name}: {block}");
+    }
+}
+
+#[test]
+fn destructions_without_room_are_counted() {
+    let address = |number| format!("aws_s3_bucket.{}{number}", "b".repeat(100));
+    let resources =
+        Vec::from_iter((0..900).map(|number| resource("delete", &address(number), json!({}), Value::Null)));
+    let details = details_of(&resources, true);
+    let (text, _) = comment(vec![row("a", &details)], vec![]).render();
+    let warning = format!("no room for {} more destructions", 900 - text.matches("- destroy").count());
+    assert!(text.len() < 65_000 && text.contains(&warning), "{text}");
 }
 
 #[test]
@@ -62,8 +232,11 @@ fn each_edit_is_listed_once_without_values() {
     let (other, db) = (plan("update", "app.b", 1, "SECRET-2"), plan("delete", "db.main", 1, ""));
     let plans = vec![row("a", &small), row("b", &other), row("c", &large), row("d", &db)];
     let (text, _) = comment(plans, vec![]).render();
-    let headings: Vec<_> = text.lines().filter(|line| line.starts_with("**")).collect();
-    assert_eq!(headings, ["**`d`**", "**`b`**", "**2 workspaces:** `a`, `c`"]);
+    let headings: Vec<_> = text.lines().filter(|line| line.starts_with("**")).skip(1).collect();
+    assert_eq!(
+        headings,
+        ["**Destructive:** `d`", "**Look at this first:** only `b`", "**2 workspaces:** `a`, `c`"]
+    );
     let repeated =
         "! update   tags changes on 9 resources in 2 workspaces\n#          app.a0, app.a1 and 5 more";
     assert!(text.contains(repeated) && text.contains("! update   app.b0 (tags)\n"), "{text}");
@@ -76,13 +249,10 @@ fn replaced_move_names_both_addresses() {
         let change = serde_json::json!({ "actions": ["delete", "create"], "before": {}, "after": {} });
         serde_json::json!({ "address": format!("db.{name}"), "previous_address": format!("db.old_{name}"), "change": change })
     };
-    let json = serde_json::json!({ "terraform_version": "1", "resource_changes": [moved("a"), moved("b")] });
-    let mut plan = PlanDiff::read(json.to_string().as_bytes(), usize::MAX).unwrap();
-    let details = Details { more: plan.remove_values(10), plan, lines: Vec::new() };
-    let lines = Vec::from_iter(groups(&[row("w", &details)]).into_iter().flat_map(|group| group.lines));
-    let expected =
-        ["a", "b"].map(|name| Line::new('-', "replace", format!("db.{name} (moved from db.old_{name})")));
-    assert_eq!(lines, expected);
+    let details = details_of(&[moved("a"), moved("b")], false);
+    let (text, _) = comment(vec![row("w", &details)], vec![]).render();
+    let expected = ["a", "b"].map(|name| format!("- replace  db.{name} (moved from db.old_{name})\n"));
+    assert!(text.contains(&expected.concat()), "{text}");
 }
 
 #[test]
@@ -98,7 +268,7 @@ fn text_from_users_cannot_become_markup() {
 fn truncated_comment_keeps_destroyed_resources() {
     let (created, destroyed) =
         (plan("create", &"\u{1}".repeat(1000), 200, ""), plan("delete", "aws_db_instance.main", 1, ""));
-    let names: Vec<String> = (0..3000).map(|number| format!("{number:090}")).collect();
+    let names: Vec<String> = (0..300).map(|number| format!("{number:090}")).collect();
     let rows = || names.iter().map(|name| row(name, &created)).chain([row("z", &destroyed)]).collect();
     let (text, _) = comment(rows(), rows()).render();
     assert!(text.len() < 65_000, "{}", text.len());
@@ -120,8 +290,12 @@ fn rollout_says_who_waits_and_what_to_type() {
         entry("production", StatusState::Pending, "Queued", behind("staging")),
         entry("other", StatusState::Pending, "Queued", behind("unlisted")),
     ];
-    let rows =
-        |takes_commands| entries.iter().map(|entry| Row { takes_commands, ..row_of(entry, None) }).collect();
+    let rows = |takes_commands| {
+        entries
+            .iter()
+            .map(|entry| Row { takes_commands, names_people: takes_commands, ..row_of(entry, None) })
+            .collect()
+    };
     let (text, _) = comment(vec![], rows(true)).render();
     for expected in [
         "Waiting for approval by ada or cy: 1 to add",

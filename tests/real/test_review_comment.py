@@ -1,0 +1,150 @@
+"""What a pull request's comment shows with `comment = "values"`, and where it and the statuses link."""
+
+import json
+from contextlib import closing
+
+import pytest
+
+from harness.forge_stubs import GitHub, GitLab
+from harness.gitea import PASSWORD
+from harness.recordings import recorded_plans
+from harness.reference import SECRET_MARKER
+from harness.util import hcl_attributes, wait_for, write_files
+from harness.workflow import await_comment, await_status, connect, monorepo, root, run_of, watch
+
+VALUES = 'push = true\npull_requests { comment = "values" }'
+WITHHELD = "Values and messages are left out"
+
+
+def hook(name, command):
+    return f'hook "{name}" {{\n{hcl_attributes({"when": "after_plan", "command": command})}}}\n'
+
+
+def sarif(level, rule, message, file, line):
+    place = {"physicalLocation": {"artifactLocation": {"uri": file}, "region": {"startLine": line}}}
+    result = {"ruleId": rule, "level": level, "message": {"text": message}, "locations": [place]}
+    return json.dumps(
+        {"version": "2.1.0", "runs": [{"tool": {"driver": {"name": rule}}, "results": [result]}]}
+    )
+
+
+def start(daemon, connection):
+    connect(daemon, connection | {"poll_interval": "1s"})
+    daemon.start()
+    daemon.cli("vcs", "sync")
+
+
+@pytest.fixture(params=[GitHub, GitLab])
+def forge(request, tmp_path):
+    with closing(request.param(tmp_path / "forge")) as forge:
+        forge.clone.push(monorepo("prod", "dev"))
+        yield forge
+    assert forge.problems == []
+
+
+@pytest.mark.pictures
+def test_a_comment_shows_the_dangerous_edit_the_failed_check_and_who_must_act(
+    daemon, repository, browser, tmp_path
+):
+    script = '#!/bin/sh\n[ "$1" = show ] && exec cat recorded.json\nexec terraform "$@"\n'
+    replay = write_files(tmp_path / "bin", {"terraform": script}) / "terraform"
+    replay.chmod(0o755)
+    plans = recorded_plans("tag-and-open-database")
+    # The hooks stand in for tools, and report what the pull request's files say.
+    hooks = [
+        hook("lint", 'cp ../../lint.sarif "$SIGNALBOX_REPORT"'),
+        hook("cost", '[ ! -f cost.txt ] || cp cost.txt "$SIGNALBOX_REPORT"'),
+        hook("tests", "true"),
+        hook("scan", '[ ! -f scan.sarif ] || { cp scan.sarif "$SIGNALBOX_REPORT"; exit 1; }'),
+    ]
+    repository.clone.push(monorepo(*plans))
+    for name in plans:
+        settings = {"terraform": str(replay), "access": {"ops": "write"}}
+        watch(daemon, name, repository.url, VALUES, blocks="".join(hooks), **settings)
+    for user, login in {"ada": "maintainer", "bob": "outsider", "cy": "cy"}.items():
+        daemon.user(user, vcs_accounts={"forge": login})
+    daemon.extra_config += 'team "ops" { members = ["ada", "bob", "cy"] }\n'
+    daemon.extra_config += (
+        'approval "prod" {\nworkspaces = ["prod"]\nteams = ["ops"]\nforge_reviews = true\n}\n'
+    )
+    start(daemon, {"kind": "gitea", "url": repository.gitea.url, "token": repository.gitea.token})
+    files = {f"envs/{name}/recorded.json": plan.decode() for name, plan in plans.items()} | {
+        "lint.sarif": sarif("warning", "unused", "var.size is unused", "../../modules/app/main.tf", 1),
+        "envs/prod/scan.sarif": sarif(
+            "error", "open-port", "The database is open to the internet", "main.tf", 3
+        ),
+        "envs/prod/cost.txt": "+$720 a month\n",
+    }
+    head = repository.clone.push(files, "handover")
+    number = repository.open("handover", "Hand the shop over to the payments team")
+    await_status(repository, head, "failure", description="The hook scan failed")
+    comment = await_comment(repository.comments, number, "**3 workspaces: 0 to add, 107 to change")
+    assert comment.index("0.0.0.0/0") < comment.index("payments") and SECRET_MARKER not in comment
+    assert f"/src/commit/{head}/envs/prod/main.tf#L3" in comment
+
+    browser.open(f"{repository.gitea.url}/user/login")
+    browser.type("#user_name", "maintainer")
+    browser.type("#password", PASSWORD)
+    browser.click("form[action$='/user/login'] button.primary")
+    browser.shows("#navbar", "Pull Requests")
+    browser.open(f"{repository.gitea.url}/acme/{repository.name}/pulls/{number}")
+    shown = ".comment[id^=issuecomment] .comment-container"
+    claims = {
+        f"{shown} pre": "0.0.0.0/0",
+        f"{shown} tbody tr": "The database is open to the internet",
+        shown: "by approving this pull request",
+    }
+    browser.picture("pull-request.png", claims, only=shown)
+
+
+def test_the_summary_statuses_link_to_the_review_and_the_rollout(daemon, repository):
+    repository.clone.push(monorepo("prod", "dev"))
+    for name in ("prod", "dev"):
+        watch(daemon, name, repository.url)
+    start(daemon, {"kind": "gitea", "url": repository.gitea.url, "token": repository.gitea.token})
+    head = repository.clone.push({"modules/app/more.tf": 'resource "terraform_data" "more" {}\n'}, "topic")
+    number = repository.open("topic")
+    await_status(repository, head, "success")
+    merged = repository.merge(number)
+    await_status(repository, merged, "pending", "signalbox (apply)")
+    for sha, context, label in ((head, "signalbox", "review"), (merged, "signalbox (apply)", "rollout")):
+        page = f"{daemon.url}/app/acme/changes/{daemon.json('change', 'show', sha)['id']}"
+        await_comment(repository.comments, number, f"[Open the {label}]({page})")
+        newest = max(
+            (one for one in repository.status_history(sha) if one["context"] == context),
+            key=lambda one: one["id"],
+        )
+        assert newest["target_url"] == page
+
+
+def test_values_follow_the_visibility_of_the_repository_and_each_workspaces_choice(daemon, forge):
+    watch(daemon, "prod", forge.clone_url, VALUES)
+    watch(daemon, "dev", forge.clone_url)
+    start(daemon, forge.connection())
+    number, head = forge.open("topic", {"envs/prod/main.tf": root("huge"), "envs/dev/main.tf": root("tiny")})
+    await_status(forge, head, "success")
+    assert "tiny" not in await_comment(forge.comments_of, number, "**2 workspaces: 2 to add")
+    await_comment(forge.comments_of, number, '"huge"')
+    for visibility in ("public", None):
+        forge.visibility = visibility
+        assert "huge" not in await_comment(forge.comments_of, number, WITHHELD)
+        forge.visibility = "private"
+        assert WITHHELD not in await_comment(forge.comments_of, number, '"huge"')
+
+
+def test_values_and_errors_lack_the_secrets_that_a_weaker_plan_does_not_know(daemon, forge):
+    weaker = 'push = true\npull_requests {\ncomment = "values"\nsensitive_environment = { KEY = "weak-Key-5150" }\n}'
+    watch(daemon, "prod", forge.clone_url, weaker, sensitive_environment={"KEY": "real-Key-8086"})
+    start(daemon, forge.connection())
+    number, head = forge.open("topic", {"envs/prod/main.tf": root("a real-Key-8086 b weak-Key-5150 c")})
+    comment = await_comment(forge.comments_of, number, '"a (sensitive value')
+    assert "Key-" not in comment
+
+    refusal = 'condition = var.n < 5\nerror_message = "Too many replicas for real-Key-8086 or weak-Key-5150."'
+    invalid = f'variable "n" {{\ndefault = 20\nvalidation {{\n{refusal}\n}}\n}}\n'
+    number, head = forge.open("invalid", {"envs/prod/main.tf": invalid})
+    run_of(daemon, "prod", head).expect("Plan Errored")
+    comment = await_comment(forge.comments_of, number, "Too many replicas for **** or ****.")
+    assert "❌ Failed: `prod`" in comment
+    wait_for("the status", lambda: forge.statuses(head).get("signalbox", [""])[0] in ("failure", "failed"))
+    assert "replicas" not in str(forge.statuses(head))
