@@ -68,6 +68,17 @@ impl Group {
         self.results.first().map_or(Verdict::Passed, |worst| worst.item.result)
     }
 
+    /// Such as "hook, after_plan".
+    pub fn kind(&self) -> String {
+        let when = self.when.iter().map(String::as_str);
+        Vec::from_iter([self.source.words()].into_iter().chain(when)).join(", ")
+    }
+
+    /// The [`workspaces`] of one of its texts or findings. Empty if every run of the check has it.
+    pub fn scope(&self, runs: &[usize], names: &[&str]) -> String {
+        if runs.len() == self.run_count() { String::new() } else { workspaces(runs, names) }
+    }
+
     /// How many runs have the check.
     pub fn run_count(&self) -> usize {
         self.results.iter().map(|one| one.runs.len()).sum()
@@ -123,6 +134,19 @@ pub fn group<'a>(runs: impl IntoIterator<Item = &'a [Check]>) -> Vec<Group> {
     let mut groups = Vec::from_iter(groups);
     groups.sort_by_key(|group| (group.result(), group.is_quiet()));
     groups
+}
+
+/// Names the workspaces of some runs, such as "dev and prod". `names` has one for each run. Empty if there is only one run.
+pub fn workspaces(runs: &[usize], names: &[&str]) -> String {
+    const MAX_NAMED: usize = 5;
+    match names.len() {
+        0 | 1 => String::new(),
+        all if all == runs.len() && all > 2 => format!("all {all} workspaces"),
+        _ => {
+            let named = runs.iter().filter_map(|run| Some((*names.get(*run)?).to_owned()));
+            text::some_listed(&Vec::from_iter(named), MAX_NAMED, "and")
+        }
+    }
 }
 
 /// Merges equal items, in the order of their first appearance.

@@ -6,7 +6,11 @@
 mod check;
 mod group;
 mod report;
+#[cfg(test)]
+mod tests;
+mod tidy;
 
 pub use check::{Check, Enforcement, Source, Verdict};
-pub use group::{Group, Shared, Status, group};
+pub use group::{Group, Shared, Status, group, workspaces};
 pub use report::{Finding, Level, Place, Report, Summary};
+pub use tidy::MAX_FINDINGS;

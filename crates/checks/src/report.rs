@@ -19,6 +19,13 @@ pub struct Report {
     pub more: usize,
 }
 
+impl Report {
+    /// Whether it found an error or a warning.
+    pub fn has_problems(&self) -> bool {
+        self.findings.iter().any(|finding| finding.level != Level::Note)
+    }
+}
+
 /// What a check said about the whole run. Every part may be empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
@@ -55,6 +62,13 @@ pub struct Finding {
     pub text: String,
     /// An HTTP or HTTPS page about it.
     pub url: Option<String>,
+}
+
+impl Finding {
+    /// A finding with only a message.
+    pub const fn new(level: Level, message: String) -> Self {
+        Self { level, place: None, rule: String::new(), message, text: String::new(), url: None }
+    }
 }
 
 /// How serious a finding is, worst first.
