@@ -1,11 +1,16 @@
 //! Run tasks and their workspace attachments.
 
+use checks::{Finding, Report, Summary};
 use engine::Refusal;
 use lifecycle::id::{OrganizationId, RunTaskId};
-use store::{Object, ObjectFilter, RunTask, TaskResult, TaskStatus, TaskTerms, Workspace, WorkspaceTask};
+use store::{
+    Object, ObjectFilter, Run, RunTask, TaskResult, TaskStatus, TaskTerms, Workspace, WorkspaceTask,
+};
 
 use crate::notifications::check_url;
 use crate::{Admin, check_name, or_not_found};
+
+const MAX_MESSAGE_BYTES: usize = 8_000;
 
 /// The attributes to set on a run task. `None` leaves an attribute unchanged.
 #[derive(Debug, Clone, Default)]
@@ -44,6 +49,8 @@ pub struct RunTaskCallback {
     pub message: Option<String>,
     /// A URL with further details.
     pub details: Option<String>,
+    /// The outcomes. If there are any, they replace those of an earlier callback.
+    pub outcomes: Vec<Finding>,
 }
 
 /// Splits a global configuration into its enabled and disabled forms.
@@ -180,9 +187,16 @@ impl Admin {
     /// [`Refusal::Conflict`] if the task has already finished or timed out.
     pub async fn record_task_callback(
         &self,
+        run: &Run,
         result: &Object<TaskResult>,
         answer: RunTaskCallback,
     ) -> Result<Object<TaskResult>, Refusal> {
+        let has_message = answer.message.is_some();
+        let summary =
+            Summary { line: String::new(), text: answer.message.unwrap_or_default(), url: answer.details };
+        let report = Report { summary, findings: answer.outcomes, more: 0 };
+        let (Summary { mut text, url, .. }, outcomes) = self.engine.keep_task_report(run, report).await?;
+        text.truncate(text.floor_char_boundary(MAX_MESSAGE_BYTES));
         let now = self.engine.now();
         let change = move |object: &mut Object<TaskResult>| {
             let result = &mut object.data;
@@ -191,8 +205,11 @@ impl Admin {
                 return Err(Refusal::Conflict(why));
             }
             result.status = answer.status;
-            result.message = answer.message.unwrap_or(std::mem::take(&mut result.message));
-            result.details = answer.details.or(result.details.take());
+            if has_message {
+                result.message = text;
+            }
+            result.details = url.or(result.details.take());
+            result.outcomes = outcomes.or(result.outcomes);
             result.heard_at = Some(now);
             // A callback proves that the request arrived, even if its response was lost.
             result.asked_at.get_or_insert(now);

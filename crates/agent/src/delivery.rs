@@ -95,24 +95,30 @@ impl Delivery<'_> {
         Ok(if may_hold_state && !is_acknowledged { Cleanup::Retain } else { Cleanup::Delete })
     }
 
-    async fn pack(&self, ended: Ended) -> Package {
+    async fn pack(&mut self, ended: Ended) -> Package {
+        let log = self.log.open().await;
         let Self { shared, ticket, with_snapshot, .. } = *self;
         let is_complete = !matches!(ended, Ended::Unknown(_));
         let (mut failures, mut retries) = (0, RetryState::default());
         loop {
             let (run_dir, ended) = (shared.runner.run_dir(ticket.run), ended.clone());
-            let error =
-                match blocking(move || Executed::pack(&run_dir, ticket.stage, ended, with_snapshot)).await {
-                    Ok((executed, files)) => {
-                        return Package {
-                            result: JobResult::Executed(Box::new(executed)),
-                            files,
-                            uploaded: 0,
-                            is_complete,
-                        };
-                    }
-                    Err(error) => error,
-                };
+            let log = log.clone();
+            let pack = move || {
+                let (mut executed, mut files) = Executed::pack(&run_dir, ticket.stage, ended, with_snapshot)?;
+                files.extend(log.and_then(|log| executed.add_hook_reports(&run_dir, &log)));
+                Ok((executed, files))
+            };
+            let error = match blocking(pack).await {
+                Ok((executed, files)) => {
+                    return Package {
+                        result: JobResult::Executed(Box::new(executed)),
+                        files,
+                        uploaded: 0,
+                        is_complete,
+                    };
+                }
+                Err(error) => error,
+            };
             let why = format!("cannot collect the result: {error}");
             let retry = retries.failed(Instant::now(), true, self.order().into());
             if !error.is_transient() || self.abandons_plan(retry.give_up) {

@@ -79,7 +79,8 @@ impl LogSender {
         }
     }
 
-    async fn open(&mut self) -> Option<Arc<Log>> {
+    /// The log with its mask, unless it is missing or withheld.
+    pub(crate) async fn open(&mut self) -> Option<Arc<Log>> {
         if matches!(self.source, Source::Awaited(_))
             && let Ok(Found::File(file)) = open_file(&self.path).await
             && let Source::Awaited(secrets) = std::mem::replace(&mut self.source, Source::Withheld)

@@ -18,6 +18,8 @@ pub mod checkouts;
 mod clouds;
 mod ended;
 pub mod exports;
+pub mod hook_checks;
+pub mod hook_reports;
 mod host;
 pub mod identity;
 pub mod job;

@@ -4,7 +4,9 @@ use std::fmt::Debug;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt as _;
+use std::sync::Arc;
 
+use crate::mask::Mask;
 use crate::printed_state::PrintedStates;
 use crate::results_start::ResultsStart;
 use crate::secrets::Secrets;
@@ -97,6 +99,11 @@ impl Log {
         let from = length.saturating_sub(mask.margin() as u64);
         let held = mask.unfinished(&self.part(from, length)?);
         Ok(length - held as u64)
+    }
+
+    /// The mask that reads apply. Blocks while it is built.
+    pub(crate) fn mask(&self) -> Option<Arc<Mask>> {
+        self.secrets.as_ref()?.mask()
     }
 
     /// Whether [`Self::len`] and [`Self::read`] build or apply a mask, and so belong on a blocking thread.

@@ -37,6 +37,13 @@ pub(crate) fn is_hook(step: &str, point: HookPoint) -> bool {
     step.starts_with(&hook(point, ""))
 }
 
+/// The point and the name of the workspace's hook that this step runs. Other steps with such a prefix have further words.
+pub(crate) fn hook_of(step: &str) -> Option<(HookPoint, &str)> {
+    let found =
+        HookPoint::ALL.into_iter().find_map(|point| Some((point, step.strip_prefix(&hook(point, ""))?)));
+    found.filter(|(_, name)| !name.contains([' ', '/']))
+}
+
 /// Whether this step of a plan waits for the network rather than for the CPU.
 pub fn is_download(step: &str) -> bool {
     step.starts_with(INIT) || [INSTALL, MODULES, GET, PROVIDERS].contains(&step)

@@ -19,6 +19,7 @@ pub(crate) mod run_task;
 pub(crate) mod source;
 pub(crate) mod stage;
 pub(crate) mod state_version;
+pub(crate) mod task_outcome;
 pub(crate) mod team;
 mod timestamps;
 pub(crate) mod user;

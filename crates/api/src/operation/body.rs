@@ -26,6 +26,9 @@ const LIMIT: u64 = 1024 * 1024;
 /// The maximum size of a body with inline base64 state, enough for a 48 MiB state. Larger states use an upload URL.
 const STATE_LIMIT: u64 = 64 * 1024 * 1024;
 
+/// The maximum size of a run task's callback, whose outcomes can be whole reports.
+const CALLBACK_LIMIT: u64 = 6 * 1024 * 1024;
+
 /// JSON bodies up to this size do not count against the [`budget`](crate::budget).
 const MAX_UNBUDGETED_BYTES: u64 = 16 * 1024;
 
@@ -89,7 +92,7 @@ impl<B: JsonBody> Body for B {
     }
 
     async fn read(api: &ApiState, request: Request) -> Result<(Self, Outline)> {
-        let Received { bytes, outline, _share } = receive_json(api, request).await?;
+        let Received { bytes, outline, _share } = receive_json(api, request, LIMIT).await?;
         Ok((B::parse(&bytes)?, outline))
     }
 }
@@ -101,16 +104,16 @@ struct Received {
     _share: Option<Share>,
 }
 
-async fn receive_json(api: &ApiState, request: Request) -> Result<Received> {
+async fn receive_json(api: &ApiState, request: Request, limit: u64) -> Result<Received> {
     let (head, body) = request.into_parts();
     let announced = head.headers.get(header::CONTENT_LENGTH);
     let announced = announced.and_then(|length| length.to_str().ok()?.parse::<u64>().ok());
     // Reserve memory before reading, so that no request waits for budget while holding a partial body.
     let share = match announced {
         Some(length) if length <= MAX_UNBUDGETED_BYTES => None,
-        length => Some(api.budget().take(MEMORY_FACTOR * length.unwrap_or(LIMIT).min(LIMIT)).await?),
+        length => Some(api.budget().take(MEMORY_FACTOR * length.unwrap_or(limit).min(limit)).await?),
     };
-    let limits = Limits { size: LIMIT, time: READ_TIMEOUT };
+    let limits = Limits { size: limit, time: READ_TIMEOUT };
     let bytes = spool::receive(&head.headers, body, limits, Vec::new()).await?;
     if !bytes.is_empty() {
         check_media_type(&head.headers)?;
@@ -172,6 +175,20 @@ impl JsonBody for wire::RelatedTo {
 
     fn parse(bytes: &[u8]) -> Result<Self> {
         Ok(wire::read(&required(bytes)?)?)
+    }
+}
+
+/// The result of a run task.
+pub(crate) struct CallbackBody(pub(crate) wire::Body<wire::TaskCallback>);
+
+impl Body for CallbackBody {
+    fn info() -> Option<BodyInfo> {
+        <wire::Body<wire::TaskCallback> as Body>::info()
+    }
+
+    async fn read(api: &ApiState, request: Request) -> Result<(Self, Outline)> {
+        let Received { bytes, outline, _share } = receive_json(api, request, CALLBACK_LIMIT).await?;
+        Ok((Self(JsonBody::parse(&bytes)?), outline))
     }
 }
 

@@ -9,17 +9,17 @@ use lifecycle::id::{self, TaskStageId};
 use lifecycle::{State, TaskStage};
 use store::{Object, ObjectFilter, Run, TaskResult, TaskStageRecord, TaskStatus, Workspace};
 use wire::{
-    Body, Comment, Included, One, PolicyEvaluationAttributes, TaskCallback, TaskResultAttributes,
+    Comment, Included, One, PolicyEvaluationAttributes, TaskCallback, TaskResultAttributes,
     TaskStageAttributes,
 };
 
 use super::organizations::invalid_attribute;
-use crate::document::policy_check;
 use crate::document::run_task::{self, TaskStageView};
+use crate::document::{policy_check, task_outcome};
 use crate::jsonapi::{ApiError, Include, Result, paginate};
 use crate::operation::{
-    AuthorizedRequest, OnRun, OnRunPart, OnTaskCallback, OnTaskResult, OnTaskStage, Operation, Page,
-    RunTaskToken, get, patch, post,
+    AuthorizedRequest, CallbackBody, OnRun, OnRunPart, OnTaskCallback, OnTaskResult, OnTaskStage, Operation,
+    Page, RunTaskToken, get, patch, post,
 };
 use crate::reader::Reader;
 
@@ -217,9 +217,10 @@ async fn read_result(on: OnTaskResult, _: AuthorizedRequest) -> Result<One<TaskR
 
 async fn callback(
     on: OnTaskCallback,
-    request: AuthorizedRequest<Body<TaskCallback>>,
+    request: AuthorizedRequest<CallbackBody>,
 ) -> Result<One<TaskResultAttributes>> {
-    let TaskCallback { status, message, url } = request.body.data.attributes;
+    let data = request.body.0.data;
+    let TaskCallback { status, message, url } = data.attributes;
     let known = [TaskStatus::Running, TaskStatus::Passed, TaskStatus::Failed];
     let Some(status) = known.into_iter().find(|known| known.as_str() == status) else {
         return Err(invalid_attribute(
@@ -227,7 +228,13 @@ async fn callback(
             &format!("{status:.40?} is not one of running, passed, failed"),
         ));
     };
-    let answer = RunTaskCallback { status, message, details: url };
-    let result = on.reader.api.admin().record_task_callback(&on.result, answer).await?;
+    let outcomes = data.relationships.get("outcomes").into_iter().flat_map(|related| related.all());
+    let answer = RunTaskCallback {
+        status,
+        message,
+        details: url,
+        outcomes: outcomes.map(task_outcome::finding).collect(),
+    };
+    let result = on.reader.api.admin().record_task_callback(&on.run, &on.result, answer).await?;
     Ok(on.reader.task_result(&on.run, &result).await?.into())
 }

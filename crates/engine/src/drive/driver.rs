@@ -27,7 +27,7 @@ use crate::drive::stall::Stalls;
 use crate::logs::log;
 use crate::stage::{self, Conclusion, Job};
 use crate::state::printed;
-use crate::{fault, run_tasks};
+use crate::{check_results, fault, run_tasks};
 use lifecycle::StageError;
 use runner::RunDir;
 
@@ -329,6 +329,11 @@ impl Driver {
             Some(message) => log::with_message(context, stage, log, &message).await,
             None => log,
         };
+        match Box::pin(check_results::hooks::keep(context, run, stage, ended)).await {
+            Err(error) if error.is_transient() && self.mode == Mode::Normal => return Err(error.into()),
+            Err(error) => tracing::error!(%error, "the results of the stage's hooks can't be stored"),
+            Ok(()) => {}
+        }
         let took = context.now().duration_since(run.state_changed_at);
         crate::measure::stage(job.name(), Duration::try_from(took).unwrap_or_default());
         fault::point(&context.data_dir, "run-actor-record");

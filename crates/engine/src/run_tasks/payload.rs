@@ -16,7 +16,7 @@ pub(crate) fn verification_payload() -> Value {
         "payload_version": 1,
         "stage": "test",
         "access_token": "test-token",
-        "capabilities": { "outcomes": false },
+        "capabilities": { "outcomes": true },
         "is_speculative": false,
         "organization_name": "test-org",
         "run_id": "run-test",
@@ -46,7 +46,7 @@ pub(super) fn run_payload(
         "payload_version": 1,
         "stage": result.data.stage.as_str(),
         "access_token": token,
-        "capabilities": { "outcomes": false },
+        "capabilities": { "outcomes": true },
         "configuration_version_id": configuration,
         "configuration_version_download_url":
             configuration.map(|id| format!("{address}/api/v2/configuration-versions/{id}/download")),

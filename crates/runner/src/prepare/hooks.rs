@@ -9,6 +9,7 @@ use lifecycle::{Stage, StageError};
 use super::confinement;
 use crate::clouds::competing_identities;
 use crate::exports::{EVERY_NAME, READ_EXPORTS, VARIABLE};
+use crate::hook_reports;
 use crate::job::Access;
 use crate::machine::Runner;
 use crate::run_dir::RunDir;
@@ -111,7 +112,7 @@ fn protected_from(step: &Step, stages: &StageSettings) -> Vec<String> {
     }
 }
 
-/// Gives each hook its `$SIGNALBOX_ENV` file, and passes the exported variables to later steps.
+/// Gives each hook its `$SIGNALBOX_ENV` and `$SIGNALBOX_REPORT` files, and passes the exported variables to later steps.
 pub(super) fn connect_exports(
     runner: &Runner,
     run_dir: &RunDir,
@@ -143,6 +144,7 @@ pub(super) fn connect_exports(
         if let Some(confinement) = &mut step.confinement {
             confinement.writable.push(file);
         }
+        hook_reports::offer(run_dir, &mut step)?;
         let read = Step {
             working_dir: Some(run_dir.root().to_owned()),
             environment: Some(Default::default()),

@@ -1,0 +1,161 @@
+//! Describes how each hook of an execution ended, without I/O. Whether it failed depends only on its exit status.
+
+use checks::{Check, Report, Source, Verdict};
+use executor::{ExecutionResult, Outcome, StepEnd, StepResult};
+
+use crate::hook_reports::Reports;
+use crate::steps;
+
+/// Starts what the executor writes between steps.
+const OWN_LINE: &str = "signalbox: ";
+const LAST_LINES: usize = 30;
+
+/// Whether any hook was started.
+pub fn has_hooks(result: &ExecutionResult) -> bool {
+    result.steps.iter().any(|step| step.started_at.is_some() && steps::hook_of(&step.name).is_some())
+}
+
+/// A check for each hook that was started. `log` is the end of the stage's log. The reports still need masking and tidying.
+pub fn of(result: &ExecutionResult, mut reports: Reports, log: &str) -> Vec<Check> {
+    let started = result.steps.iter().filter(|step| step.started_at.is_some());
+    let checks = started.filter_map(|step| {
+        let (point, name) = steps::hook_of(&step.name)?;
+        let read = reports.remove(&step.name).unwrap_or_else(|| Ok(Report::default()));
+        let has_problems = read.as_ref().map_or(true, Report::has_problems);
+        let is_silent = read
+            .as_ref()
+            .map_or(true, |read| read.findings.is_empty() && read.summary.text.trim().is_empty());
+        let mut report = read.unwrap_or_else(|why| {
+            let mut note = Report::default();
+            note.summary.line = format!("The report is not shown: {why}");
+            note
+        });
+        let verdict = match failure(result, step) {
+            None if has_problems => Verdict::Warned,
+            None => Verdict::Passed,
+            Some(_) if result.interrupted && step.ended != StepEnd::TimeLimit => Verdict::Unfinished,
+            Some(why) => {
+                if is_silent {
+                    explain(&mut report, why, step, &last_lines(log, &step.name));
+                }
+                Verdict::Failed
+            }
+        };
+        let when = Some(point.as_str().to_owned());
+        Some(Check {
+            source: Source::Hook,
+            name: name.to_owned(),
+            when,
+            result: verdict,
+            enforcement: None,
+            report,
+        })
+    });
+    checks.collect()
+}
+
+/// A hook also fails if it changes the plan, or exports something invalid.
+fn failure(result: &ExecutionResult, step: &StepResult) -> Option<String> {
+    match (&step.ended, &result.outcome) {
+        (StepEnd::Exited { code: 0 }, Outcome::Failed { step: failed, why })
+            if failed
+                .strip_prefix(&step.name)
+                .is_some_and(|rest| rest.is_empty() || rest.starts_with(' ')) =>
+        {
+            Some(why.clone())
+        }
+        (StepEnd::Exited { code: 0 }, _) => None,
+        (StepEnd::Exited { code }, _) => Some(format!("It exited with {code}")),
+        (StepEnd::Signaled { signal }, _) => Some(format!("It was ended by signal {signal}")),
+        (StepEnd::TimeLimit, _) => Some("It reached its time limit".to_owned()),
+        (StepEnd::NotStarted { why }, _) => Some(why.clone()),
+    }
+}
+
+/// A program that exits by itself usually says why in its last line.
+fn explain(report: &mut Report, why: String, step: &StepResult, lines: &[&str]) {
+    let last = lines.iter().rfind(|line| text::without_colours(line).contains(char::is_alphanumeric));
+    let last = last.filter(|_| step.exit_code().is_some_and(|code| code != 0));
+    let summary = &mut report.summary;
+    if summary.line.is_empty() {
+        summary.line = last.map_or(why, |line| (*line).to_owned());
+    }
+    summary.text = if lines == [summary.line.as_str()] { String::new() } else { lines.join("\n") };
+}
+
+/// The end of a step's output. Its start is missing from `log` if the output is long.
+fn last_lines<'a>(log: &'a str, step: &str) -> Vec<&'a str> {
+    let output = log.rsplit_once(&format!("{OWN_LINE}running {step}\n")).map_or(log, |(_, output)| output);
+    let lines = Vec::from_iter(output.lines().take_while(|line| !line.starts_with(OWN_LINE)));
+    lines[lines.len().saturating_sub(LAST_LINES)..].to_vec()
+}
+
+#[cfg(test)]
+mod tests {
+    use checks::{Finding, Level};
+    use jiff::Timestamp;
+
+    use super::*;
+    use crate::Ended;
+
+    const STEP: &str = "after_plan hook lint";
+
+    fn check(
+        ended: StepEnd,
+        report: Option<Result<Report, String>>,
+        output: &str,
+    ) -> (Verdict, String, String) {
+        let step = |name: &str, ended| StepResult {
+            name: name.to_owned(),
+            ended,
+            started_at: Some(Timestamp::UNIX_EPOCH),
+            duration_ms: 0,
+            user_cpu_ms: 0,
+            system_cpu_ms: 0,
+            peak_memory_bytes: 0,
+        };
+        let others = ["terraform plan", "after_plan hook lint (exports)", "after_apply hook of the unit"];
+        let steps =
+            others.map(|name| step(name, StepEnd::Exited { code: 0 })).into_iter().chain([step(STEP, ended)]);
+        let empty = Ended::never_started(Timestamp::UNIX_EPOCH).result().unwrap().clone();
+        let result = ExecutionResult { steps: steps.collect(), interrupted: false, ..empty };
+        let log =
+            format!("Plan: 1 to add\nsignalbox: running {STEP}\n{output}signalbox: {STEP} ended\nlater\n");
+        let reports = report.map(|report| (STEP.to_owned(), report)).into_iter().collect();
+        let [check] = &of(&result, reports, &log)[..] else { panic!("one hook") };
+        let summary = check.report.clone().tidied().summary;
+        (check.result, summary.line, summary.text)
+    }
+
+    #[test]
+    fn only_the_exit_status_fails_a_hook() {
+        let found =
+            Report { findings: vec![Finding::new(Level::Error, "open".to_owned())], ..Report::default() };
+        let verdict = |code, report| check(StepEnd::Exited { code }, report, "").0;
+        assert_eq!(verdict(0, None), Verdict::Passed);
+        assert_eq!(verdict(0, Some(Ok(found))), Verdict::Warned);
+        assert_eq!(verdict(0, Some(Err("it is a symbolic link".to_owned()))), Verdict::Warned);
+        assert_eq!(verdict(1, Some(Ok(Report::of_text("all is well".to_owned())))), Verdict::Failed);
+    }
+
+    #[test]
+    fn silent_failure_shows_its_own_last_lines() {
+        let failed = || StepEnd::Exited { code: 3 };
+        for (ended, report, output, line, text) in [
+            (failed(), None, "one\nno tags\n╵\n", "no tags", "one\nno tags\n╵"),
+            (failed(), Some(Ok(Report::default())), "no tags\n", "no tags", ""),
+            (failed(), None, "", "It exited with 3", ""),
+            (failed(), Some(Ok(Report::of_text("mine".to_owned()))), "noise\n", "mine", ""),
+            (
+                failed(),
+                Some(Err("it is odd".to_owned())),
+                "crash\n",
+                "The report is not shown: it is odd",
+                "crash",
+            ),
+            (StepEnd::TimeLimit, None, "waiting\n", "It reached its time limit", "waiting"),
+        ] {
+            assert_eq!(check(ended, report, output), (Verdict::Failed, line.to_owned(), text.to_owned()));
+        }
+    }
+}
