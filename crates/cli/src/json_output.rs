@@ -210,6 +210,8 @@ pub(crate) struct RunReportJson<'a> {
     review_error: Option<&'a str>,
     /// The status of each planned resource; `null` until the apply starts.
     apply_progress: Option<SnakeCase<'a, ApplyProgress>>,
+    /// The results of hooks, run tasks and policies.
+    checks: &'a [checks::Check],
     policy_checks: Vec<PolicyCheckJson<'a>>,
     task_results: Vec<TaskResultJson<'a>>,
     events: &'a [Moment],
@@ -285,6 +287,7 @@ impl<'a> RunReportJson<'a> {
             edits: edits.map(SnakeCase),
             apply_progress: progress.map(SnakeCase),
             review_error: None,
+            checks: &details.checks,
             policy_checks: policy_checks.collect(),
             task_results: task_results.collect(),
             events: &details.timeline,

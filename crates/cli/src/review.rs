@@ -1,5 +1,7 @@
 //! Renders plans: their edits, and the summary that follows a log.
 
+mod check_results;
+
 use std::fmt::Write as _;
 
 use anstyle::{AnsiColor, Style};
@@ -46,6 +48,11 @@ pub(crate) fn edits(edits: &Edits, names: &[&str], view: &View, paint: Paint) ->
         lines.extend(["Nothing matches the filter.".to_owned(), String::new()]);
     }
     lines
+}
+
+/// Renders the results of hooks, run tasks and policies. `names` has the workspace of each run.
+pub(crate) fn checks(groups: &[checks::Group], names: &[&str], view: &View, paint: Paint) -> Vec<String> {
+    check_results::Printer { names, expands: view.expands, paint }.lines(groups)
 }
 
 /// Renders a plan's resource changes, actions, outputs, drift and failed checks. `max` limits the listed changes, and

@@ -21,6 +21,7 @@ use crate::parts::{PageLinks, PageQuery};
 use crate::plan::{Blocks, PlanQuery, Plans};
 use crate::problem::Result;
 use crate::redirects::safe_redirect;
+use crate::run_checks::ChecksSection;
 use crate::session::CurrentUser;
 
 const PAGE_SIZE: u32 = 25;
@@ -61,6 +62,7 @@ struct ChangePage<'a> {
     warnings: &'a [SharedWarning],
     sections: Vec<SectionView<'a>>,
     drift: Blocks,
+    checks: ChecksSection,
     forms: ChangeForms<'a>,
     /// See [`change_actions::chosen_at`].
     chosen_at: Option<Timestamp>,
@@ -124,6 +126,7 @@ impl<'a> ChangePage<'a> {
             sections: edits.iter().flat_map(|edits| &edits.sections).enumerate().map(view).collect(),
             drift: edits.map(|edits| plans.blocks("drift", &edits.drift)).unwrap_or_default(),
             warnings: edits.map_or(&[], |edits| &edits.warnings),
+            checks: ChecksSection::of_change(change),
             layout,
             organization,
             change,

@@ -149,14 +149,6 @@ pub(crate) fn took(step: &ExecutedStep) -> String {
     format!("{all}, {cpu} of CPU, {}", text::bytes(step.peak_memory))
 }
 
-/// Formats the number of passed policies.
-pub(crate) fn passed(policies: usize) -> String {
-    match policies {
-        1 => "1 policy passed".to_owned(),
-        many => format!("{many} policies passed"),
-    }
-}
-
 /// A change's title.
 pub(crate) fn change_title(change: &ChangeSummary) -> String {
     lifecycle::wire::title(&change.title, &change.created_by)

@@ -16,7 +16,7 @@ use crate::overrides::OverrideForm;
 use crate::plan::{PlanQuery, PlanView};
 use crate::problem::{Problem, Result};
 use crate::run_actions::AvailableActions;
-use crate::run_checks::{self, PolicyRow, TaskRow};
+use crate::run_checks::ChecksSection;
 use crate::run_path::RunPath;
 use crate::session::CurrentUser;
 use crate::stages::{Span, spans};
@@ -54,7 +54,6 @@ struct TimelineEntry {
 #[derive(Template)]
 #[template(path = "run.html")]
 struct RunPage {
-    tasks: Vec<TaskRow>,
     layout: Layout,
     path: RunPath,
     run: Run,
@@ -68,10 +67,7 @@ struct RunPage {
     /// Whether the plan's log stands in for its review.
     is_unreviewable: bool,
     plan: PlanView,
-    failed_policies: Vec<PolicyRow>,
-    /// The advisory policies that failed, which stop nothing.
-    advisories: Vec<PolicyRow>,
-    passed_policies: Vec<PolicyRow>,
+    checks: ChecksSection,
     moments: Vec<TimelineEntry>,
     tabs: Vec<LogTab>,
     log: Option<(Stage, Excerpt)>,
@@ -99,15 +95,11 @@ pub(crate) async fn show(
         Some((stage, _)) => client.execution(&run.id, *stage).await?,
         None => Vec::new(),
     };
-    let policies = details.policy_check.iter().flat_map(run_checks::policies);
-    let (passed_policies, failed_policies): (_, Vec<_>) = policies.partition(|policy| policy.class == "good");
-    let (advisories, failed_policies) =
-        failed_policies.into_iter().partition(|policy| policy.class == "waits");
     let has_confirmed =
         details.approvals.as_ref().is_some_and(|approvals| approvals.confirmed_by.contains(&user.name));
     let is_automatic = run.created_by.as_deref() == Some(lifecycle::access::DAEMON);
     let page_of = RunPage {
-        tasks: details.task_results.iter().map(run_checks::task).collect(),
+        checks: ChecksSection::of_run(&details),
         // The next step names the freeze that concerns this run.
         layout: Layout { freezes: Vec::new(), ..Layout::new(&user, &path.organization, "workspaces") },
         spans: spans(&run, Timestamp::now()),
@@ -116,9 +108,6 @@ pub(crate) async fn show(
         overrides: OverrideForm::of(&details.overrides),
         moments: moments(&details.timeline, is_automatic.then_some(&details.origin.cause)),
         next: run.next_step().clone(),
-        advisories,
-        failed_policies,
-        passed_policies,
         path,
         run,
         details,
@@ -213,11 +202,6 @@ impl RunPage {
     fn are_all_approvals(&self) -> bool {
         let rules = || self.details.approvals.iter().flat_map(|approvals| &approvals.rules);
         self.details.origin.approvers.iter().all(|user| rules().any(|rule| rule.approved_by.contains(user)))
-    }
-
-    /// Whether a run task has not passed, which matters more than the plan.
-    fn has_open_task(&self) -> bool {
-        self.tasks.iter().any(|task| task.class != "good")
     }
 
     fn reviewed(&self) -> Option<&wire::ReviewedPlan> {

@@ -1,94 +1,90 @@
-//! The results of a run's policies and tasks, as its page lists them.
+//! The Checks section of a run's page and of a change's.
 
-use client::{CheckedPolicy, PolicyCheck};
-use serde_json::Value;
-use text::terminal;
-use wire::{PolicyResult, TaskResult};
+use askama::Template;
+use checks::{Finding, Group, Level, Shared, Verdict};
+use wire::{ChangeReview, RunDetails};
 
-/// A policy's result.
-pub(crate) struct PolicyRow {
-    pub(crate) name: String,
-    pub(crate) level: String,
-    pub(crate) class: &'static str,
-    pub(crate) result: String,
-    pub(crate) description: String,
-    pub(crate) says: Vec<String>,
+/// How many texts and findings of one check are unfolded.
+const MAX_UNFOLDED: usize = 5;
+
+#[derive(Template)]
+#[template(path = "checks.html")]
+pub(crate) struct ChecksSection {
+    /// The checks that have more to say than that they passed.
+    groups: Vec<Group>,
+    /// The names of the others.
+    quiet: Vec<String>,
+    /// For each run: its workspace, and the URL of its files on the forge.
+    runs: Vec<(String, Option<String>)>,
 }
 
-/// A run task's result.
-pub(crate) struct TaskRow {
-    pub(crate) name: String,
-    /// The task's stage and enforcement level.
-    pub(crate) level: String,
-    pub(crate) class: &'static str,
-    pub(crate) result: String,
-    pub(crate) message: String,
-    /// The URL of the task's details.
-    pub(crate) link: Option<String>,
-}
+impl ChecksSection {
+    pub(crate) fn of_run(details: &RunDetails) -> Self {
+        Self::new(checks::group([&details.checks[..]]), vec![(String::new(), details.files_url.clone())])
+    }
 
-pub(crate) fn task(result: &TaskResult) -> TaskRow {
-    let said = &result.attributes;
-    let is_address = |url: &&String| url.starts_with("https://") || url.starts_with("http://");
-    TaskRow {
-        name: terminal::line(&said.task_name),
-        level: format!("{}, {}", said.stage.replace('_', "-"), said.workspace_task_enforcement_level),
-        class: match said.status.as_ref() {
-            "passed" => "good",
-            "failed" | "errored" => "bad",
-            _ => "works",
-        },
-        result: said.status.to_string(),
-        message: terminal::text(&said.message),
-        link: said.url.as_ref().filter(is_address).cloned(),
+    pub(crate) fn of_change(change: &ChangeReview) -> Self {
+        let runs = change.runs.iter().map(|run| (run.workspace.clone(), run.files_url.clone()));
+        Self::new(change.checks.clone(), runs.collect())
+    }
+
+    fn new(mut groups: Vec<Group>, runs: Vec<(String, Option<String>)>) -> Self {
+        let quiet = groups.extract_if(.., |group| group.is_quiet()).map(|group| group.name).collect();
+        Self { groups, quiet, runs }
+    }
+
+    /// Whether a check stops a run, which matters more than the plan.
+    pub(crate) fn is_urgent(&self) -> bool {
+        self.groups.iter().any(|group| group.result().is_failure() || group.result() == Verdict::Running)
+    }
+
+    /// Names the checks that have something to say below the plan, such as "lint and scan warned; cost passed".
+    pub(crate) fn outline(&self) -> Option<String> {
+        let parts = self.groups.chunk_by(|one, other| one.result() == other.result()).map(|same| {
+            let names = Vec::from_iter(same.iter().map(|group| group.name.clone()));
+            format!("{} {}", text::some_listed(&names, 3, "and"), same[0].result().words())
+        });
+        (!self.groups.is_empty() && !self.is_urgent()).then(|| Vec::from_iter(parts).join("; "))
+    }
+
+    fn names(&self) -> Vec<&str> {
+        self.runs.iter().map(|(name, _)| name.as_str()).collect()
+    }
+
+    /// Where a check has a result, such as "in prod". Empty on a run's page.
+    fn among(&self, runs: &[usize]) -> String {
+        after_in(checks::workspaces(runs, &self.names()))
+    }
+
+    /// Which of a check's runs have a text or a finding, unless all have.
+    fn scope(&self, group: &Group, runs: &[usize]) -> String {
+        after_in(group.scope(runs, &self.names()))
+    }
+
+    fn link(&self, finding: &Shared<Finding>) -> Option<String> {
+        let files = finding.runs.iter().find_map(|run| self.runs.get(*run)?.1.as_deref())?;
+        Some(finding.item.place.as_ref()?.url(files))
     }
 }
 
-pub(crate) fn policies(check: &PolicyCheck) -> Vec<PolicyRow> {
-    let mut rows = Vec::new();
-    for set in check.result.as_ref().map(PolicyResult::sets).unwrap_or_default() {
-        if let Some(error) = &set.error {
-            rows.push(PolicyRow {
-                name: terminal::line(&set.name),
-                level: "hard-mandatory".to_owned(),
-                class: "bad",
-                result: "can't be loaded".to_owned(),
-                description: String::new(),
-                says: texts(error),
-            });
-        }
-        rows.extend(set.policies.iter().map(|policy| row(&set.name, policy)));
-    }
-    rows
+fn after_in(names: String) -> String {
+    if names.is_empty() { names } else { format!("in {names}") }
 }
 
-fn row(set: &str, policy: &CheckedPolicy) -> PolicyRow {
-    let class = match (policy.result.as_str(), policy.level.as_str()) {
-        ("passed", _) => "good",
-        (_, "advisory") => "waits",
-        _ => "bad",
-    };
-    let says = ["messages", "error", "prints"].into_iter().filter_map(|key| policy.more.get(key));
-    PolicyRow {
-        name: terminal::line(&format!("{set}/{}", policy.name)),
-        level: terminal::line(&policy.level),
-        class,
-        result: terminal::line(&policy.result),
-        description: terminal::text(policy.description.as_deref().unwrap_or_default().trim()),
-        says: says.flat_map(texts).collect(),
+const fn tone(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Failed | Verdict::NotLoaded => "bad",
+        Verdict::Overridden | Verdict::Warned => "waits",
+        Verdict::Unfinished => "faint",
+        Verdict::Running => "works",
+        Verdict::Passed => "good",
     }
 }
 
-/// Recursively collects the messages in a policy result.
-fn texts(value: &Value) -> Vec<String> {
-    match value {
-        Value::String(text) => vec![terminal::text(text.trim())],
-        Value::Array(all) => all.iter().flat_map(texts).collect(),
-        Value::Object(all) => all
-            .get("message")
-            .or_else(|| all.get("text"))
-            .map(texts)
-            .unwrap_or_else(|| all.values().flat_map(texts).collect()),
-        _ => Vec::new(),
+const fn level_tone(level: Level) -> &'static str {
+    match level {
+        Level::Error => "bad",
+        Level::Warning => "waits",
+        Level::Note => "faint",
     }
 }

@@ -122,6 +122,9 @@ pub struct ChangeReview {
     /// The plans' distinct edits and their warnings, if requested. They refer to `runs` by index.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub edits: Option<Edits>,
+    /// The results of hooks, run tasks and policies, if edits were requested. They refer to `runs` by index.
+    #[serde(default)]
+    pub checks: Vec<checks::Group>,
     /// Whether every run has finished or needs user action, possibly on an earlier run or a lock.
     pub is_settled: bool,
     /// Whether the caller can retry, cancel or undo its runs.
@@ -199,6 +202,9 @@ pub struct ChangeRun {
     pub counts: Option<PlanCounts>,
     /// The failed policies: their names if edits were requested, and otherwise how many failed at each level.
     pub policies: Option<String>,
+    /// What precedes a finding's path in the URL of its page on the forge.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub files_url: Option<String>,
     /// Whether an `after_apply` hook of the applied run failed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_failed_hook: bool,

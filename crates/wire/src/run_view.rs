@@ -27,6 +27,10 @@ pub struct RunDetails {
     pub policy_check: Option<PolicyCheck>,
     /// The results of its run tasks.
     pub task_results: Vec<TaskResult>,
+    /// The results of its hooks, run tasks and policies.
+    pub checks: Vec<checks::Check>,
+    /// What precedes a finding's path in the URL of its page on the forge.
+    pub files_url: Option<String>,
     /// Its events and comments, oldest first.
     pub timeline: Vec<Moment>,
     /// The confirmations of its plan, while that waits.

@@ -27,3 +27,8 @@ pub(crate) fn of_run(run: &Run) -> Option<Box<RunCommit>> {
         }),
     }))
 }
+
+/// What precedes a file's path in the URL of its page at the run's commit.
+pub(crate) fn files_url(run: &store::Run) -> Option<String> {
+    run.options.commit.as_ref()?.links.as_ref()?.files_url.clone()
+}

@@ -5,6 +5,7 @@ use store::{Predecessor, Run};
 use wire::{Moment, RunDetails, RunView, Succession, Successor, UnappliedCommits};
 
 use super::{controls, origin, overrides, remedies};
+use crate::document::commit::files_url;
 use crate::document::run_event::TimelineEntry;
 use crate::jsonapi::Result;
 use crate::operation::{AuthorizedRequest, OnRun, Plain};
@@ -32,6 +33,8 @@ pub(super) async fn show(on: OnRun, request: AuthorizedRequest) -> Result<Plain<
     let details = RunDetails {
         policy_check: policy_checks::of(&on, run).await?,
         task_results: reader.task_results(run).await?,
+        checks: reader.api.engine().checks(&[run]).await?.concat(),
+        files_url: files_url(run),
         approvals: run
             .state
             .has_waiting_plan()

@@ -122,6 +122,7 @@ pub fn text(change: &ChangeReview, view: &View, paint: Paint) -> String {
     lines.extend(
         change.edits.iter().flat_map(|edits| review::edits(edits, &change.workspaces(), view, paint)),
     );
+    lines.extend(review::checks(&change.checks, &change.workspaces(), view, paint));
     let mut shared = change.errors();
     shared.retain(|(_, runs)| runs.len() > 1);
     for (error, runs) in &shared {

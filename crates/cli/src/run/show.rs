@@ -17,7 +17,7 @@ use super::super::paint::{self, Paint};
 use super::super::review::{self as reviewing, View};
 use super::super::{progress, terminal, time};
 use super::obstacles::{self, shipped};
-use super::show_fields::{failed_policies, fields};
+use super::show_fields::fields;
 
 const UNREVIEWABLE: &str = "Signalbox cannot build a review of this plan";
 
@@ -129,7 +129,7 @@ impl RunReport {
     /// Renders the run's details, and every planned change.
     fn render_plan(&self, now: Timestamp, paint: Paint) -> String {
         let Self { run, details, review, .. } = self;
-        let RunDetails { origin, commits, task_results: results, .. } = details;
+        let RunDetails { origin, commits, .. } = details;
         let checks = details.policy_check.as_slice();
         let mut text = String::new();
         let canceling = if run.is_canceling() { ", canceling" } else { "" };
@@ -142,6 +142,7 @@ impl RunReport {
             ("Authors", authors.unwrap_or(&origin.authors).join(", ")),
             ("Approvals", details.approvals.as_ref().map(RunApprovals::progress).unwrap_or_default()),
             ("Approvers", origin.approval()),
+            ("Reviewers", origin.reviews()),
             ("Follows", origin.follows.clone().unwrap_or_default()),
             (
                 details.successor.as_ref().map_or("", |later| later.kind.words()),
@@ -159,32 +160,13 @@ impl RunReport {
             let action = if run.signalbox.is_releasable { "An override" } else { "The plan" };
             let _ = write!(text, "\n{}", shipped(action, commits, paint));
         }
-        let failed = failed_policies(checks);
-        if !failed.is_empty() {
-            let _ = writeln!(text, "\n{}", paint.with(paint::HEADING, "Failed policies"));
-            let width = failed.iter().map(|(policy, ..)| policy.chars().count()).max().unwrap_or(0);
-            for (policy, how, description) in failed {
-                let line = format!("  {policy:width$}  {how}  {}", paint.with(paint::FAINT, &description));
-                let _ = writeln!(text, "{}", line.trim_end());
-            }
-        }
-        if !results.is_empty() {
-            let _ = writeln!(text, "\n{}", paint.with(paint::HEADING, "Run tasks"));
-            let width = results.iter().map(|task| task.task_name.chars().count()).max().unwrap_or(0);
-            for task in results {
-                let message = task.message.lines().next().unwrap_or_default();
-                let how = format!("{} ({})", task.status, task.workspace_task_enforcement_level);
-                let (name, how) = (terminal::line(&task.task_name), terminal::line(&how));
-                let line =
-                    format!("  {name:width$}  {how}  {}", paint.with(paint::FAINT, &terminal::line(message)));
-                let _ = writeln!(text, "{}", line.trim_end());
-            }
-        }
         if let Some(edits) = &self.edits {
             // Here, the empty line goes before each part.
             let lines = reviewing::edits(edits, &[], &self.view, paint);
             text.extend((!lines.is_empty()).then(|| format!("\n{}", lines.join("\n"))));
         }
+        let lines = reviewing::checks(&checks::group([&details.checks[..]]), &[], &self.view, paint);
+        text.extend((!lines.is_empty()).then(|| format!("\n{}", lines.join("\n"))));
         if let Some(log) = &self.plan_log {
             let heading = paint.with(paint::BAD, &format!("{UNREVIEWABLE}. This is the plan's log:"));
             let _ = writeln!(text, "\n{heading}\n\n{}", terminal::text(log).trim_end());
@@ -219,7 +201,7 @@ fn timeline(events: &[Moment], start: Timestamp, paint: Paint, text: &mut String
 
 #[cfg(test)]
 mod tests {
-    use client::{CheckedPolicy, CheckedSet, PlanOptions, PolicyCheck};
+    use client::{PlanOptions, PolicyCheck};
     use lifecycle::State;
     use serde_json::json;
     use wire::{NullIfEmpty, ShownVariable};
@@ -272,28 +254,22 @@ mod tests {
             event("queued", "Queued by operator", at("2026-01-01T00:00:00Z"), None),
             event("overridden", "", at("2026-01-01T00:01:05Z"), Some("known")),
         ];
-        let policy = |name: &str, result: &str, description: &str| CheckedPolicy {
-            name: name.into(),
-            level: "soft-mandatory".into(),
-            result: result.into(),
-            description: (!description.is_empty()).then(|| description.to_owned()),
-            ..CheckedPolicy::default()
-        };
-        let policies = vec![
-            policy("berths", "failed", "Four berths at most.\nMore cost too much."),
-            policy("names", "passed", ""),
-            policy("tags-of-everything", "errored", ""),
-        ];
-        let sets = [
-            CheckedSet { name: "harbour".into(), policies, ..CheckedSet::default() },
-            CheckedSet { name: "broken".into(), error: Some(json!([])), ..CheckedSet::default() },
-        ];
+        let policy = |name: &str, result: &str, level: &str, report| json!({ "source": "policy", "name": name, "result": result, "enforcement": level, "report": report });
+        let place = json!({ "path": "net/variables.tf", "line": 12 });
+        let unused = json!({ "level": "warning", "place": place, "rule": "unused", "message": "zone\u{1b}[2J", "text": "folded" });
+        let berths = json!({ "summary": { "line": "Four berths at most.", "text": "More cost too much." } });
+        let checks = json!([
+            policy("harbour/berths", "failed", "soft-mandatory", berths),
+            policy("harbour/names", "passed", "soft-mandatory", json!({})),
+            policy("broken", "not-loaded", "hard-mandatory", json!({})),
+            { "source": "hook", "name": "tflint", "when": "after_plan", "result": "warned", "report": { "findings": [unused], "more": 3 } },
+        ]);
         let attributes = json!({
             "status": "soft_failed", "status-timestamps": {}, "scope": "organization",
             "actions": { "is-overridable": true }, "permissions": { "can-override": true },
             "result": {
                 "result": false, "passed": 0, "total-failed": 0, "hard-failed": 0, "soft-failed": 0,
-                "advisory-failed": 0, "duration": 1, "duration-ms": 1, "sentinel": { "sets": sets },
+                "advisory-failed": 0, "duration": 1, "duration-ms": 1, "sentinel": { "sets": [] },
             },
         });
         let check = PolicyCheck::new("polchk-1", serde_json::from_value(attributes).unwrap());
@@ -304,6 +280,7 @@ mod tests {
             run,
             details: RunDetails {
                 policy_check: Some(check),
+                checks: serde_json::from_value(checks).unwrap(),
                 timeline: events.into(),
                 overrides: vec![
                     serde_json::from_value(json!({ "code": "policy-failed", "effect": "It continues." }))

@@ -1,10 +1,10 @@
-//! The fields at the top of `signalbox run show`, and its list of failed policies.
+//! The fields at the top of `signalbox run show`.
 
 use client::{PolicyCheck, ResourceCounts, Run};
 use jiff::Timestamp;
 use lifecycle::wire::STOCK_MESSAGES;
 use review::Review;
-use wire::{PolicyResult, RunOrigin};
+use wire::RunOrigin;
 
 use super::super::{terminal, time};
 use super::obstacles::SHORT_SHA;
@@ -166,24 +166,4 @@ fn policy_check(check: &PolicyCheck) -> String {
         .map(|(count, what)| format!("{count} {what}"))
         .collect();
     if counts.is_empty() { status } else { format!("{status}: {}", counts.join(", ")) }
-}
-
-/// Returns the name, result and first description line of each failed policy, and of each set that failed to load.
-pub(super) fn failed_policies(checks: &[PolicyCheck]) -> Vec<(String, String, String)> {
-    let mut failed = Vec::new();
-    let sets = checks.iter().filter_map(|check| check.result.as_ref()).flat_map(PolicyResult::sets);
-    for set in sets {
-        if set.error.is_some() {
-            failed.push((terminal::line(&set.name), "can't be loaded".to_owned(), String::new()));
-        }
-        for policy in set.policies.iter().filter(|policy| policy.result != "passed") {
-            let description = policy.description.as_deref().and_then(|text| text.trim().lines().next());
-            failed.push((
-                terminal::line(&format!("{}/{}", set.name, policy.name)),
-                terminal::line(&format!("{} ({})", policy.result, policy.level)),
-                terminal::line(description.unwrap_or_default()),
-            ));
-        }
-    }
-    failed
 }

@@ -32,7 +32,7 @@ pub(super) const LIST_PARAMETERS: [Parameter; 2] = [
 
 pub(super) const REVIEW_PARAMETERS: [Parameter; 4] = [
     Parameter::new("groups", "Set to false to skip the groups of whole plans."),
-    Parameter::new("edits", "Set to true for the plans' distinct edits and their warnings."),
+    Parameter::new("edits", "Set to true for the plans' distinct edits, their warnings and their checks."),
     plan_diffs::ADDRESS,
     plan_diffs::ACTION,
 ];
@@ -121,12 +121,12 @@ pub(super) async fn review(on: InChange, ask: AuthorizedRequest) -> Result<Plain
     runs.sort_by_key(|(run, workspace)| (goes_back(run), place(run).0, &workspace.name, run.seq));
     let examined = reader.examine(&runs, Detail::Brief).await?;
     let mut rows = Vec::with_capacity(runs.len());
-    for ((run, workspace), examined) in runs.iter().zip(&examined) {
+    let checked = Vec::from_iter(runs.iter().filter(|_| with_edits).map(|(run, _)| *run));
+    let checks = engine.checks(&checked).await?;
+    for (index, ((run, workspace), examined)) in runs.iter().zip(&examined).enumerate() {
         let (level, depends_on) = place(run).clone();
         let mut row = ChangeRun { level, depends_on, ..rows::of(reader, run, workspace, examined).await? };
-        if with_edits && row.policies.is_some() {
-            row.policies = rows::named_policies(reader, run).await?.or(row.policies);
-        }
+        row.policies = checks.get(index).and_then(|checks| rows::named_policies(checks)).or(row.policies);
         rows.push(row);
     }
     let undecided = reader
@@ -152,7 +152,8 @@ pub(super) async fn review(on: InChange, ask: AuthorizedRequest) -> Result<Plain
         None => summary_of_selection(&on, &runs, labels),
     };
     let remedies = remedies::of(reader, &runs, summary.undone.is_some());
-    Ok(Plain(ChangeReview { summary, runs: rows, groups, edits, is_settled, remedies }))
+    let checks = checks::group(checks.iter().map(Vec::as_slice));
+    Ok(Plain(ChangeReview { summary, runs: rows, groups, edits, checks, is_settled, remedies }))
 }
 
 fn flag(ask: &AuthorizedRequest, name: &'static str, default: bool) -> Result<bool> {

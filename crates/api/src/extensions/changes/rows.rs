@@ -1,18 +1,18 @@
 //! Describes one run of a change.
 
+use checks::{Check, Source, Verdict};
 use engine::ReviewStatus;
 use lifecycle::obstacle::POLICY_FAILED;
 use lifecycle::wire as status;
-use serde::Deserialize;
 use store::{PolicyCounts, Run, Workspace};
-use wire::{ChangeRun, CheckedSet, Offer, RunState};
+use wire::{ChangeRun, Offer, RunState};
 
 use super::super::overrides;
+use crate::document::commit::files_url;
 use crate::document::run::{first_line, plan_counts};
 use crate::jsonapi::Result;
 use crate::operation::Action;
 use crate::reader::Reader;
-use crate::routes::policy_checks;
 use crate::standing::Examined;
 
 /// The most failed policies that a run names.
@@ -49,6 +49,7 @@ pub(super) async fn of(
         counts,
         policies: run.policy.as_ref().and_then(|check| counted_policies(check.counts)),
         policy_override: overrides.into_iter().find(|one| one.code == POLICY_FAILED && one.refusal.is_none()),
+        files_url: files_url(run),
         ignored: Vec::new(),
         has_failed_hook: run.has_failed_hook(),
         error: run.error.as_deref().map(first_line),
@@ -77,19 +78,14 @@ fn counted_policies(counts: PolicyCounts) -> Option<String> {
     (!failed.is_empty()).then(|| format!("failed policies: {}", failed.join(", ")))
 }
 
-/// Names the failed policies, unless the run's report has none.
-pub(super) async fn named_policies(reader: &Reader, run: &Run) -> Result<Option<String>> {
-    #[derive(Deserialize)]
-    struct Report {
-        sets: Vec<CheckedSet>,
-    }
-    let report: Option<Report> = policy_checks::report(&reader.api, run).await?;
-    let failed = report.iter().flat_map(|report| &report.sets).flat_map(|set| {
-        let failed = set.policies.iter().filter(|policy| policy.result != "passed");
-        let named = failed.map(|policy| format!("{}/{} ({})", set.name, policy.name, policy.level));
-        set.error.iter().map(|_| format!("{} (can't be loaded)", set.name)).chain(named)
-    });
-    let failed = Vec::from_iter(failed);
-    Ok((!failed.is_empty())
-        .then(|| format!("failed policies: {}", text::some_listed(&failed, MAX_NAMED_POLICIES, "and"))))
+/// Names the failed policies, unless the run's checks have none.
+pub(super) fn named_policies(checks: &[Check]) -> Option<String> {
+    let failed =
+        checks.iter().filter(|check| check.source == Source::Policy && check.result != Verdict::Passed);
+    let failed = Vec::from_iter(failed.map(|check| match check.enforcement {
+        Some(level) if check.result != Verdict::NotLoaded => format!("{} ({})", check.name, level.words()),
+        _ => format!("{} ({})", check.name, check.result.words()),
+    }));
+    (!failed.is_empty())
+        .then(|| format!("failed policies: {}", text::some_listed(&failed, MAX_NAMED_POLICIES, "and")))
 }
