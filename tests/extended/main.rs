@@ -10,6 +10,7 @@ mod backups;
 mod bad_input;
 mod chaos;
 mod chat;
+mod checks;
 mod cli_conventions;
 mod command_line;
 mod command_settings;
