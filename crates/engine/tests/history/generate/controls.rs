@@ -1,7 +1,5 @@
 //! Approvals and freezes: a round of their own, and their actions among those of the other rounds.
 
-use forge_client::Verdict;
-
 use super::rounds::Rounds;
 use crate::actions::Action::{self, *};
 use crate::actions::Change::*;
@@ -23,9 +21,7 @@ impl Rounds {
                 continue;
             }
             let edits: Edits = self.dice.pick(&[&[(Net, A)][..], &[(Net, B)], &[(Net, A), (App, B)]]);
-            if self.on.contains(&Switch::Rules) && self.dice.chance(0.5) {
-                self.reviewed_merge(edits);
-            } else if self.dice.chance(0.6) {
+            if self.dice.chance(0.6) {
                 self.actions.extend([
                     Git(Open(Author::Member, 0, edits)),
                     Git(self.dice.pick(&[Merge(0), Squash(0)])),
@@ -43,49 +39,6 @@ impl Rounds {
             }
         }
         self.one_of(0.6, &[Heal]);
-    }
-
-    /// A pull request that people review at any time, while its plan, the team and the forge change.
-    fn reviewed_merge(&mut self, edits: Edits) {
-        let rule = Control(SetRule(Some(Rule { count: 1, only_deletes: false })));
-        self.one_of(0.8, &[rule]);
-        self.one_of(0.9, &[Control(TakeReviews(true))]);
-        self.actions.push(Git(Open(Author::Member, 0, edits)));
-        for _ in 0..self.dice.between(0, 2) {
-            self.around_review();
-        }
-        // One of them is the author.
-        self.actions.extend([Person::Ada, Person::Bob].map(|one| ForgeReview(one, Verdict::Approved)));
-        for _ in 0..self.dice.pick(&[0, 0, 1, 2]) {
-            self.around_review();
-        }
-        self.git(1.0, &[Merge(0), Squash(0)]);
-        for _ in 0..self.dice.pick(&[0, 0, 1, 2]) {
-            self.around_review();
-        }
-    }
-
-    fn around_review(&mut self) {
-        let person =
-            self.dice.pick(&[Person::Ada, Person::Bob, Person::Ada, Person::Bob, Person::Cyd, Person::Eve]);
-        let takes_reviews = self.dice.chance(0.5);
-        let action = self.dice.weighted(&[
-            (3, ForgeReview(person, Verdict::Approved)),
-            (3, ForgeReview(person, Verdict::Dismissed)),
-            (1, ForgeReview(person, Verdict::ChangesRequested)),
-            (2, Git(Update(0, &[(Net, A)]))),
-            (1, Git(Update(0, &[(App, B)]))),
-            (2, User(Net, Operation::Replan)),
-            (1, Drift(Net)),
-            (1, Git(Push(&[(Net, B)]))),
-            (2, Control(Transfer(person))),
-            (1, Control(TakeReviews(takes_reviews))),
-            (1, Forge(Outage::ReviewsDown)),
-            (1, Forge(Outage::RefusedWrites)),
-            (1, Heal),
-            (1, Restart(Target::Daemon)),
-        ]);
-        self.actions.push(action);
     }
 
     /// Inserts a rule, a freeze and users' decisions anywhere, so that they meet the work of every round.

@@ -5,6 +5,7 @@ mod comments;
 mod controls;
 mod dice;
 mod layouts;
+mod reviews;
 mod rollouts;
 mod rounds;
 
@@ -49,6 +50,10 @@ pub fn history(seed: u64, number: u64, required: &[Switch]) -> History {
         (5 * usize::from(workspaces.contains(&App)) * is_on(Switch::Order), Round::Rollout),
         (10 * usize::from(workspaces.contains(&Net)) * is_on(Switch::Undo), Round::Undo),
         (8 * usize::from(workspaces.contains(&Net)) * is_on(Switch::Comments), Round::Comments),
+        (
+            12 * usize::from(workspaces.contains(&Net)) * is_on(Switch::Rules) * is_on(Switch::PullRequests),
+            Round::Reviews,
+        ),
         (12 * is_on(Switch::Discovery), Round::Layout),
         (
             3 * usize::from(workspaces.contains(&Net)) * (is_on(Switch::Rules) + is_on(Switch::Freezes)),

@@ -52,6 +52,8 @@ pub enum Round {
     Layout,
     /// A change of the code, and the approvals and freezes that decide when it is applied.
     Approval,
+    /// A pull request whose reviews may count as approvals.
+    Reviews,
     /// Unfinished runs, on which several features and faults act in a row.
     Overlap,
 }
@@ -75,6 +77,7 @@ impl Rounds {
             Round::Comments => self.comment_round(),
             Round::Layout => self.layout_round(),
             Round::Approval => self.approval_round(workspace),
+            Round::Reviews => self.review_round(),
             Round::Overlap => self.overlap_round(workspace),
         }
     }

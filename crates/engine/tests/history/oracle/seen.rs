@@ -170,6 +170,9 @@ impl Oracle {
             self.check_taints(outside, entry.run)?;
             self.check_refusals(outside, self.seen(entry.run))?;
             super::settings::check(outside, self.seen(entry.run), entry.at)?;
+            if Person::ALL.into_iter().any(|one| outside.is_approved_by_review(self.seen(entry.run), one)) {
+                self.count("applies of plans that a review has approved");
+            }
             return self.check_launch(outside, self.seen(entry.run), entry.at);
         }
         Ok(())

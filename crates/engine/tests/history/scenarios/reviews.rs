@@ -186,6 +186,18 @@ fn reviews_are_read_once_the_forge_answers() {
 }
 
 #[test]
+fn review_covers_a_users_replan_but_not_a_run_of_their_own() {
+    for (again, applies) in [(User(Net, Operation::PlanAgain), 2), (Control(Start(Ada, Net)), 1)] {
+        let mut world = ruled(Mode::Manual);
+        world.stepwise(&[OPEN, BOB_APPROVES, MERGE, again]);
+        if applies == 1 {
+            world.after(&[Control(Reject)]);
+        }
+        world.after(&[ADA_CONFIRMS]).expect_applies(applies);
+    }
+}
+
+#[test]
 fn withdrawn_review_does_not_return_with_a_new_plan() {
     ruled(Mode::Manual)
         .stepwise(&[OPEN, BOB_APPROVES, MERGE, Control(Withdraw(Bob))])
