@@ -49,6 +49,7 @@ COVERAGE = {
     "crates/forge-client": [Tests(REAL, "test_forges.py"), Tests(REAL, "test_comment_commands.py")],
     "crates/watcher/src/commands": [Tests(REAL, "test_comment_commands.py")],
     "crates/web-ui": [Tests(BROWSER)],
+    "crates/hook-report": [Tests(REAL, "test_checks.py")],
     "crates/schema-cache": [Tests(REAL, "test_schema_cache.py"), Tests(REAL, "test_shortcuts.py")],
     "crates/provider-cache/src/self_test": [Tests(REAL, "test_shortcuts.py")],
     "crates/provider-cache/src/quiet_init.rs": [Tests(REAL, "test_shortcuts.py")],

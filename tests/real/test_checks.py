@@ -124,6 +124,7 @@ def test_checkov_and_trivy_find_one_problem_in_a_shared_module(daemon, repositor
     assert links[0].endswith(f"/src/commit/{head}/modules/database/main.tf#L9")
 
 
+@pytest.mark.usefixtures("each_isolation")
 def test_tflint_in_a_terragrunt_unit(daemon, tmp_path, scratch):
     files = units("local", {"path": f"{scratch}/KEY"}) | {
         "live/network/size.tf": UNUSED.replace("zone", "size")

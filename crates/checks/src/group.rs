@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Check, Enforcement, Finding, Level, Source, Summary, Verdict};
 
+/// The most findings of one check in all runs together.
+const MAX_GROUPED_FINDINGS: usize = 300;
+
 /// One check, in all runs that have it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "CheckGroup")]
@@ -23,7 +26,7 @@ pub struct Group {
     pub summaries: Vec<Shared<Summary>>,
     /// The findings, worst first, and then those of the fewest runs.
     pub findings: Vec<Shared<Finding>>,
-    /// The most findings that one run left out.
+    /// How many findings were left out, at least.
     pub more: usize,
 }
 
@@ -121,6 +124,9 @@ pub fn group<'a>(runs: impl IntoIterator<Item = &'a [Check]>) -> Vec<Group> {
         findings.sort_by(|a, b| {
             (a.item.level, a.runs.len(), &a.item).cmp(&(b.item.level, b.runs.len(), &b.item))
         });
+        let left_out = findings.len().saturating_sub(MAX_GROUPED_FINDINGS);
+        findings.truncate(MAX_GROUPED_FINDINGS);
+        let more = checks.iter().map(|(_, check)| check.report.more).max().unwrap_or_default();
         Group {
             source,
             name: name.clone(),
@@ -128,7 +134,7 @@ pub fn group<'a>(runs: impl IntoIterator<Item = &'a [Check]>) -> Vec<Group> {
             results: shared(statuses),
             summaries: shared(summaries.filter(|(_, summary)| !summary.is_empty())),
             findings,
-            more: checks.iter().map(|(_, check)| check.report.more).max().unwrap_or_default(),
+            more: more.saturating_add(left_out),
         }
     });
     let mut groups = Vec::from_iter(groups);

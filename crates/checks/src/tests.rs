@@ -48,6 +48,21 @@ fn equal_findings_appear_once_and_the_worst_come_first() {
 }
 
 #[test]
+fn findings_of_many_runs_are_bounded() {
+    let run = |run| {
+        let level = if run == 9 { Level::Error } else { Level::Note };
+        [check(
+            "scan",
+            Verdict::Warned,
+            "",
+            (0..50).map(|number| finding(level, &format!("{run}/{number}"))).collect(),
+        )]
+    };
+    let runs = Vec::from_iter((0..10).map(run));
+    assert_eq!(group(runs.iter().map(|run| &run[..]))[0].tally(), "50 errors, 250 notes and 200 more");
+}
+
+#[test]
 fn workspaces_are_named_only_among_several() {
     let names = ["dev", "staging", "prod"];
     assert_eq!(workspaces(&[0, 2], &names), "dev and prod");

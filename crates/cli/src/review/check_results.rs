@@ -75,7 +75,7 @@ impl Printer<'_> {
         let folded =
             [group.summaries.len(), group.findings.len()].map(|all| all.saturating_sub(self.limit()));
         let notes =
-            [(folded.iter().sum(), "; see them with --expand"), (group.more, ", which were not kept")];
+            [(folded.iter().sum(), "; see them with --expand"), (group.more, ", which are not listed")];
         for (number, note) in notes.into_iter().filter(|(number, _)| *number > 0) {
             lines.push(format!("  {}", self.aside(&format!("and {number} more{note}"))));
         }
