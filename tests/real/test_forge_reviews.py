@@ -15,7 +15,12 @@ USERS = {"ada": "maintainer", "bob": "outsider"}
 COUNTS = "counts as an approval for `prod`."
 
 
-def take_reviews(daemon, url, connection, auto_apply=True):
+def declare(daemon, url, **settings):
+    vcs = 'push = true\npull_requests { apply = "after_merge" }'
+    watch(daemon, "prod", url, vcs=vcs, access={"ops": "write"}, **settings)
+
+
+def take_reviews(daemon, url, connection, auto_apply=True, **settings):
     """Applies the first commit, and then adds the rule."""
     connect(daemon, connection | {"poll_interval": "1s"})
     for user, login in USERS.items():
@@ -23,8 +28,7 @@ def take_reviews(daemon, url, connection, auto_apply=True):
         link = f'vcs_accounts = {{ forge = "{login}" }}'
         daemon.extra_config += f'user "{user}" {{\ntoken_sha256 = "{digest}"\n{link}\n}}\n'
     daemon.extra_config += f'team "ops" {{ members = {json.dumps(list(USERS))} }}\n'
-    vcs = 'push = true\npull_requests { apply = "after_merge" }'
-    watch(daemon, "prod", url, vcs=vcs, auto_apply=auto_apply, access={"ops": "write"})
+    declare(daemon, url, auto_apply=auto_apply, **settings)
     daemon.start()
     daemon.apply("prod")
     daemon.extra_config += 'approval "prod" {\nteams = ["ops"]\nforge_reviews = true\n}\n'
@@ -142,3 +146,58 @@ def test_suspension_ends_a_review(daemon, tmp_path):
         daemon.cli("user", "resume", "bob")
 
         assert "needs-approval" in run.codes()
+
+
+@pytest.mark.parametrize("database", ["staging", "customers"])
+def test_review_covers_a_provisioner_only_with_the_variables_of_its_time(daemon, tmp_path, database):
+    migration = (
+        'resource "terraform_data" "m" {\nprovisioner "local-exec" { command = "echo ${var.db}" }\n}\n'
+    )
+    with closing(GitHub(tmp_path / "forge")) as forge:
+        forge.clone.push(monorepo("prod") | {"envs/prod/db.tf": 'variable "db" {}\n'})
+        take_reviews(daemon, forge.clone_url, forge.connection(), variables={"db": "staging"})
+        number, head = forge.open("migrate", {"envs/prod/m.tf": migration}, author="maintainer")
+        await_posting(daemon, number, head)
+        forge.review(number, "outsider")
+        declare(daemon, forge.clone_url, auto_apply=True, variables={"db": database})
+        daemon.restart()
+
+        run = run_of(daemon, "prod", forge.merge(number))
+
+        if database == "staging":
+            run.expect("Applied")
+        else:
+            run.expect_held()
+            await_comment(forge.comments_of, number, "is not the one that was shown at the time")
+
+
+def test_review_can_be_withdrawn_while_a_freeze_holds_the_apply(daemon, tmp_path):
+    with closing(GitHub(tmp_path / "forge")) as forge:
+        forge.clone.push(monorepo("prod"))
+        take_reviews(daemon, forge.clone_url, forge.connection())
+        daemon.cli("freeze", "start", "prod", "--reason", "Sale")
+        number, head = forge.open("large", {"envs/prod/main.tf": root("large")}, author="maintainer")
+        await_posting(daemon, number, head)
+        forge.review(number, "outsider")
+        merged = forge.merge(number)
+        run = run_of(daemon, "prod", merged)
+        wait_for("the queued apply", lambda: run.status() in ("confirmed", "apply_queued"))
+
+        daemon.cli("run", "withdraw", run.id, token="bob")
+        daemon.cli("freeze", "end")
+
+        await_comment(forge.comments_of, number, "because it was withdrawn in Signalbox")
+        wait_for("a plan that waits", lambda: run_of(daemon, "prod", merged).status() == "planned")
+        assert "needs-approval" in run_of(daemon, "prod", merged).codes()
+
+
+def test_comment_promises_no_review_for_a_first_plan_that_will_wait(daemon, tmp_path):
+    with closing(GitHub(tmp_path / "forge")) as forge:
+        forge.clone.push(monorepo("prod", "new"))
+        take_reviews(daemon, forge.clone_url, forge.connection())
+        watch(
+            daemon, "new", forge.clone_url, auto_apply=True, confirm_first_plan=None, access={"ops": "write"}
+        )
+        daemon.restart()
+        number, _ = forge.open("large", {"envs/new/main.tf": root("large")}, author="maintainer")
+        await_comment(forge.comments_of, number, "can give it in Signalbox after the merge")

@@ -10,7 +10,7 @@ from harness.gitea import PASSWORD
 from harness.recordings import recorded_plans
 from harness.reference import SECRET_MARKER
 from harness.util import hcl_attributes, wait_for, write_files
-from harness.workflow import await_comment, await_status, connect, monorepo, root, run_of, watch
+from harness.workflow import await_comment, await_status, connect, monorepo, remote_state, root, run_of, watch
 
 VALUES = 'push = true\npull_requests { comment = "values" }'
 WITHHELD = "Values and messages are left out"
@@ -78,7 +78,7 @@ def test_a_comment_shows_the_dangerous_edit_the_failed_check_and_who_must_act(
     head = repository.clone.push(files, "handover")
     number = repository.open("handover", "Hand the shop over to the payments team")
     await_status(repository, head, "failure", description="The hook scan failed")
-    comment = await_comment(repository.comments, number, "**3 workspaces: 0 to add, 107 to change")
+    comment = await_comment(repository.comments, number, "107 to change, 0 to destroy.** ❌ Needs a fix")
     assert comment.index("0.0.0.0/0") < comment.index("payments") and SECRET_MARKER not in comment
     assert f"/src/commit/{head}/envs/prod/main.tf#L3" in comment
 
@@ -144,7 +144,25 @@ def test_values_and_errors_lack_the_secrets_that_a_weaker_plan_does_not_know(dae
     invalid = f'variable "n" {{\ndefault = 20\nvalidation {{\n{refusal}\n}}\n}}\n'
     number, head = forge.open("invalid", {"envs/prod/main.tf": invalid})
     run_of(daemon, "prod", head).expect("Plan Errored")
-    comment = await_comment(forge.comments_of, number, "Too many replicas for **** or ****.")
-    assert "❌ Failed: `prod`" in comment
+    comment = await_comment(forge.comments_of, number, "❌ Needs a fix from the author, or a retry: `prod`")
+    assert "Too many replicas for **** or ****." in comment
     wait_for("the status", lambda: forge.statuses(head).get("signalbox", [""])[0] in ("failure", "failed"))
     assert "replicas" not in str(forge.statuses(head))
+
+
+def test_credentials_of_another_state_stay_out_of_values_and_errors(daemon, tmp_path):
+    password = "PgsipcMD7xQ2vK9w"
+    with closing(GitHub(tmp_path / "forge")) as forge:
+        output = f'output "p" {{\nvalue = "{password}"\nsensitive = true\n}}\n'
+        forge.clone.push(monorepo("app") | {"envs/db/main.tf": output})
+        watch(daemon, "db", forge.clone_url, remote_state_consumers=["app"])
+        watch(daemon, "app", forge.clone_url, VALUES)
+        start(daemon, forge.connection())
+        daemon.apply("db")
+        for branch, value, shown in (
+            ("value", '"pg://app:${local.db.p}@db"', "pg://app:(sensitive value)@db"),
+            ("error", "cidrhost(local.db.p, 1)", "invalid CIDR address: ****"),
+        ):
+            code = remote_state(daemon, "db") + f'resource "terraform_data" "u" {{ input = {value} }}\n'
+            number, _ = forge.open(branch, {"envs/app/u.tf": code})
+            assert password not in await_comment(forge.comments_of, number, shown)

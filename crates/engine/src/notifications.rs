@@ -1,6 +1,7 @@
 //! Run notifications: triggers, subscribers and payloads.
 
 use chat::{ChangeLink, RunEvent, RunTrigger, Service};
+use checks::{Finding, Report, Source};
 use lifecycle::next_step::{Audience, NextStep, Situation};
 use lifecycle::readiness::Readiness;
 use lifecycle::wire::run_status;
@@ -9,8 +10,11 @@ use serde_json::{Value, json};
 use store::{Delivery, Destination, JournalEntry, Notification, Object, ObjectFilter, Run, Workspace};
 use webhooks::{DeliveryResult, NOTIFICATION_SIGNATURE};
 
+use crate::check_results;
 use crate::context::Context;
-use crate::logs::secrets;
+
+/// The most findings of a failed hook in a chat message.
+const MAX_FINDINGS: usize = 3;
 
 /// Maps a journal entry to a notification trigger and title.
 fn trigger_for(entry: &JournalEntry, facts: Facts) -> Option<(RunTrigger, &'static str)> {
@@ -129,16 +133,30 @@ async fn deliveries(
 /// Signalbox's own words, which can contain a setting.
 async fn error_for_chat(context: &Context, run: &Run) -> Result<Option<String>, store::Error> {
     let Some(error) = &run.error else { return Ok(None) };
-    match secrets::mask_of_run(context, run).await {
-        Ok(mask) => {
-            let masked = secrets::masked(mask.as_ref(), text::without_colours(error)).await?;
-            Ok(Some(chat::excerpt(&masked)))
-        }
+    let checks = check_results::of(&context.store, &[run]).await?.concat();
+    let failed = checks.iter().filter(|check| check.source == Source::Hook && check.result.is_failure());
+    let lines =
+        [text::without_colours(error)].into_iter().chain(failed.flat_map(|check| gist(&check.report)));
+    let error = Vec::from_iter(lines.filter(|line| !line.is_empty())).join("\n");
+    match context.mask_for_forge(run).await {
+        Ok(mask) => Ok(Some(chat::excerpt(&mask.message(error)))),
         Err(error) if error.is_transient() => Err(error),
         Err(error) => {
             tracing::error!(run = %run.id, %error, "can't read the run's secrets, so chat messages lack its error");
             Ok(None)
         }
+    }
+}
+
+/// What a failed hook has said: its worst findings, or else its text.
+fn gist(Report { summary, findings, .. }: &Report) -> Vec<String> {
+    let finding = |one: &Finding| match &one.place {
+        Some(place) => format!("{place}: {}", one.message),
+        None => one.message.clone(),
+    };
+    match &findings[..] {
+        [] => vec![summary.line.clone(), summary.text.clone()],
+        all => all.iter().take(MAX_FINDINGS).map(finding).collect(),
     }
 }
 

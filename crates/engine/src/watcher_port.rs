@@ -95,6 +95,11 @@ impl WatcherPort {
         Box::pin(self.context.stamp_summary(workspace, settings, policies))
     }
 
+    /// The stamp of the settings that a run after a merge would get now, if it could be queued.
+    pub fn inputs_of_new_run(&self, workspace: WorkspaceId) -> Reply<'_, Option<String>> {
+        Box::pin(self.context.inputs_of_new_run(workspace))
+    }
+
     /// Queues the destroy run of a deleted root again, unless the root has returned.
     pub fn repeat_destroy<'a>(
         &'a self,
@@ -121,7 +126,7 @@ impl WatcherPort {
         repository: &'a crate::repositories::Repository,
         runs: &'a [RunId],
         roots: &'a watcher_rules::discovery::Proposals,
-    ) -> Reply<'a, HashMap<RunId, (watcher_rules::Forecast, Vec<watcher_rules::reviews::Needed>)>> {
+    ) -> Reply<'a, HashMap<RunId, (watcher_rules::Forecast, Vec<watcher_rules::review_news::Needed>)>> {
         Box::pin(self.context.controls_after_merge(repository, runs, roots))
     }
 

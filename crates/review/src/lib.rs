@@ -60,6 +60,7 @@ pub mod stored_diff;
 mod summary;
 mod text_diff;
 mod tree;
+mod unmarked;
 mod values;
 mod warning;
 
@@ -88,6 +89,7 @@ pub use seen::{Seen, ValueChange};
 pub use sensitive::complete_marks;
 pub use steps::{PlanSteps, Step, StepKind};
 pub use summary::Summary;
+pub use unmarked::{remote_credentials, without_generated_words};
 pub use values::Values;
 pub use warning::Warning;
 

@@ -13,7 +13,7 @@ use crate::failure::depends_on_inputs;
 use crate::records::{
     Entry, Failure as Excusable, Flagged, Followed, Forecast, Hold, Merge, Progress, Provisional, PullRequest,
 };
-use crate::reviews::ReviewNews;
+use crate::review_news::ReviewNews;
 use crate::wait::Wait;
 
 const MATCHES_REVIEW: &str = "matches the reviewed plan";

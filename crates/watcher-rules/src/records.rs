@@ -11,7 +11,7 @@ use vcs_types::{Outcome, StatusState, Tip};
 
 use crate::dataflow::Dataflow;
 use crate::discovery::Proposals;
-use crate::reviews::{Needed, ReviewNews};
+use crate::review_news::{Needed, ReviewNews};
 use crate::wait::{Decision, Wait};
 
 /// A run's last observed status, which outlives the run's own record.

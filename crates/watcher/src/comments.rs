@@ -56,6 +56,15 @@ fn allows_comment(repository: &Repository, id: WorkspaceId) -> Option<bool> {
     repository.planning_workspace(id).map(|(_, config)| config.comment.is_on())
 }
 
+/// Why a comment lists no plan.
+fn absence(record: &PullRequest) -> &'static str {
+    if record.plans.values().any(Entry::is_affected) {
+        "The affected workspaces are not shown here; see the statuses"
+    } else {
+        record.lack_of_effect()
+    }
+}
+
 fn wants_values(repository: &Repository, id: WorkspaceId) -> bool {
     repository.planning_workspace(id).is_some_and(|(_, config)| config.comment == Commenting::Values)
 }
@@ -145,7 +154,7 @@ impl Comments {
         let first = own.filter_map(|(_, entry)| runs.get(&entry.progress.run()?)).min_by_key(|run| run.seq);
         let rollout = first.and_then(|run| run.options.change).map(|change| pages.review(Some(change)));
         let obstacle = watcher_rules::comment::obstacle(record)
-            .or_else(|| plans.is_empty().then(|| record.lack_of_effect().to_owned()));
+            .or_else(|| plans.is_empty().then(|| absence(record).to_owned()));
         let PullRequest { head, base, starts, .. } = record;
         let starts = starts.iter().filter(|(id, _)| allows_comment(repository, **id) != Some(false));
         let mut starts: Vec<_> =

@@ -9,6 +9,7 @@ use watcher_rules::reviews::Sightings;
 use watcher_rules::{PostedComment, PostedStatus, PullRequest};
 
 use crate::pull_requests::PullRequests;
+use crate::stamps::Stamps;
 
 /// A plan is posted once the comment is up to date, or its status if the workspace has no comment. `digest` identifies the
 /// comment that a record should have.
@@ -32,6 +33,7 @@ pub(crate) async fn note(
     let known = store.tracked::<Sightings>(key).await?;
     let mut known: HashMap<_, _> = known.into_iter().map(|one| (one.number, one)).collect();
     let mut writes = Vec::new();
+    let mut stamps = Stamps::default();
     for record in records {
         let old = known.remove(&record.link.number);
         if record.closed.is_some() {
@@ -43,7 +45,13 @@ pub(crate) async fn note(
             Some((_, config)) if config.comment.is_on() => has_comment,
             _ => results.contains(&(record.head.as_str(), run)),
         };
-        let new = Sightings::of(record, old.as_ref(), is_posted, now);
+        let mut new = Sightings::of(record, old.as_ref(), is_posted, now);
+        for (id, run) in new.without_inputs() {
+            let stamp =
+                record.plans.get(&id).filter(|entry| !entry.has_old_settings).and_then(|entry| entry.stamp);
+            let is_current = stamp.is_some() && stamps.of(of, id).await? == stamp;
+            new.inputs.insert(run, of.context.inputs_of_new_run(id).await?.filter(|_| is_current));
+        }
         writes.extend((old.as_ref() != Some(&new)).then(|| new.saved(key)));
     }
     writes.extend(known.values().map(|gone| gone.removed(key)));

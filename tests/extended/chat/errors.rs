@@ -35,7 +35,9 @@ async fn message_has_the_masked_error_of_each_stage() {
     let broken = terraform::BROKEN_PLAN.replace("one is not two", &format!("{MARKUP} {SECRET}"));
     let world = notifying(&[("slack", &slack.url), ("microsoft-teams", &teams.url)])
         .workspace_with("plan", &broken, |plan| plan.with(WITH_SECRET))
-        .workspace_with("hook", terraform::SIMPLE, |early| early.with(&hook("before_plan", "exit 7")))
+        .workspace_with("hook", terraform::SIMPLE, |early| {
+            early.with(&hook("before_plan", "echo No cake >&2; exit 7"))
+        })
         .workspace("policy", terraform::SIMPLE)
         .policy_set("rules", "policy", HARD.0, HARD.1)
         .workspace_with("apply", LEAKY_APPLY, |apply| apply.with(WITH_SECRET))
@@ -50,7 +52,7 @@ async fn message_has_the_masked_error_of_each_stage() {
                 format!("{MARKUP} {stars}"),
             ],
         ),
-        ("hook", vec!["before_plan".to_owned(), "exited with 7".to_owned()]),
+        ("hook", ["before_plan", "exited with 7", "No cake"].map(str::to_owned).into()),
         ("policy", vec!["policy rules/never failed (hard-mandatory)".to_owned()]),
         (
             "apply",

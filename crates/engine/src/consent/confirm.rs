@@ -67,7 +67,9 @@ impl Engine {
                 _ => return Ok(run),
             }
         }
-        if !run.state.waits_for_person() {
+        // A review lets auto-apply queue the apply at once, which a freeze can then hold for days. Its launch checks the rules again.
+        let is_review = !run.approvals().is_confirmed_by(&name) && run.approvals().can_be_withdrawn_by(&name);
+        if !(run.state.waits_for_person() || is_review && run.state.is_apply_queued()) {
             let state = run.state.name();
             return Err(Refusal::Conflict(format!(
                 "{} no longer waits for confirmations ({state}); only a cancel stops an apply",

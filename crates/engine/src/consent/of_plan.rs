@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use lifecycle::access::DAEMON;
 use lifecycle::approvals::Approvals;
-use lifecycle::hook::{Hook, HookPoint};
 use lifecycle::id::ConfigurationVersionId;
 use lifecycle::{Stage, State};
 use store::{
@@ -60,10 +59,7 @@ pub(crate) async fn approvals_of(
     let inputs = plan.basis.as_ref().and_then(|basis| basis.inputs.as_ref());
     let earlier_inputs = earlier.basis().and_then(|basis| basis.inputs.as_ref());
     let differs = if inputs.zip(earlier_inputs).is_some_and(|(own, other)| own != other) {
-        let hooks = context.settings.of_run(run).await?.map(|settings| settings.hooks).unwrap_or_default();
-        let is_of_apply = |hook: &Hook| matches!(hook.when, HookPoint::BeforeApply | HookPoint::AfterApply);
-        let has_resources = plan.basis.as_ref().is_some_and(|basis| basis.state.has_resources);
-        Differs::Inputs { has_apply_hooks: hooks.iter().any(is_of_apply), has_resources }
+        Differs::inputs(context, run, plan).await?
     } else if has_same_code {
         Differs::Nothing
     } else {

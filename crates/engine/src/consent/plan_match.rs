@@ -1,8 +1,9 @@
 //! Whether consent to one plan can cover another.
 
+use lifecycle::hook::{Hook, HookPoint};
 use review::{Fingerprint, Json};
 use serde::Deserialize;
-use store::{Digest, Run};
+use store::{Digest, PlanSummary, Run};
 
 use crate::context::Context;
 use crate::run_data::stored_plan;
@@ -18,6 +19,20 @@ pub(super) enum Differs {
         /// The environment can select another account or region. Without resources to refresh, the changes do not show that.
         has_resources: bool,
     },
+}
+
+impl Differs {
+    /// How this plan differs from one with other inputs.
+    pub(super) async fn inputs(
+        context: &Context,
+        run: &Run,
+        plan: &PlanSummary,
+    ) -> Result<Self, store::Error> {
+        let hooks = context.settings.of_run(run).await?.map(|settings| settings.hooks).unwrap_or_default();
+        let is_of_apply = |hook: &Hook| matches!(hook.when, HookPoint::BeforeApply | HookPoint::AfterApply);
+        let has_resources = plan.basis.as_ref().is_some_and(|basis| basis.state.has_resources);
+        Ok(Self::Inputs { has_apply_hooks: hooks.iter().any(is_of_apply), has_resources })
+    }
 }
 
 /// A plan of other code or inputs matches only if they cannot do anything that the changes do not show.

@@ -1,7 +1,7 @@
 //! Whether the plan after a merge is the one that a reviewer was shown.
 
 use review::Fingerprint;
-use store::{Digest, Run};
+use store::{Digest, PlanSummary, Run};
 
 use super::plan_match::{Differs, acts_like, has_plan};
 use crate::context::Context;
@@ -14,24 +14,44 @@ pub(super) struct MergedPlan<'a> {
     pub(super) context: &'a Context,
     pub(super) repository: &'a Repository,
     pub(super) run: &'a Run,
+    pub(super) summary: &'a PlanSummary,
     pub(super) json: Digest,
+}
+
+/// A pull request's plan that a reviewer was shown.
+pub(super) struct Shown {
+    pub(super) run: Run,
+    /// The stamp of the workspace's settings at that time, if it is known.
+    pub(super) inputs: Option<String>,
 }
 
 impl MergedPlan<'_> {
     /// Whether a pull request's plan has shown all of it.
-    pub(super) async fn is(self, shown: &Run) -> Result<bool, store::Error> {
-        let is_same = self.has_code_of(shown).await.unwrap_or(false);
-        has_plan(self.context, shown, self.json, if is_same { Differs::Nothing } else { Differs::Code }).await
+    pub(super) async fn is(self, shown: &Shown) -> Result<bool, store::Error> {
+        let is_same = self.has_code_of(&shown.run).await.unwrap_or(false);
+        let differs =
+            self.differs_from(shown, if is_same { Differs::Nothing } else { Differs::Code }).await?;
+        has_plan(self.context, &shown.run, self.json, differs).await
+    }
+
+    /// Variables and settings can steer a provider or a provisioner, which the changes do not show.
+    async fn differs_from(self, shown: &Shown, in_code: Differs) -> Result<Differs, store::Error> {
+        let own = self.summary.basis.as_ref().and_then(|basis| basis.inputs.as_ref());
+        if own.is_some() && own == shown.inputs.as_ref() {
+            return Ok(in_code);
+        }
+        Differs::inputs(self.context, self.run, self.summary).await
     }
 
     /// Whether the plans of several pull requests have shown all of it between them.
-    pub(super) async fn is_sum_of(self, shown: &[&Run]) -> Result<bool, store::Error> {
+    pub(super) async fn is_sum_of(self, shown: &[Shown]) -> Result<bool, store::Error> {
         let changes = |json| stored_plan::read(&self.context.store, json, |json| Fingerprint::read(json));
         let compare = async {
             let mut parts = Vec::new();
-            for run in shown {
-                match run.plan.as_ref().and_then(|plan| plan.plan_json) {
-                    Some(json) if acts_like(self.context, self.json, json, Differs::Code).await? => {
+            for one in shown {
+                let differs = self.differs_from(one, Differs::Code).await?;
+                match one.run.plan.as_ref().and_then(|plan| plan.plan_json) {
+                    Some(json) if acts_like(self.context, self.json, json, differs).await? => {
                         parts.push(changes(json).await?);
                     }
                     _ => return Ok(false),

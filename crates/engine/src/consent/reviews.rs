@@ -16,7 +16,7 @@ use watcher_rules::reviews::{Eligibility, Sightings};
 use watcher_rules::{Closed, PullRequest};
 
 use super::merges::{Merges, merged};
-use super::reviewed_plans::MergedPlan;
+use super::reviewed_plans::{MergedPlan, Shown};
 use crate::context::Context;
 use crate::readiness::controls::rules_of;
 use crate::repositories::Error;
@@ -46,7 +46,8 @@ pub(super) async fn of(
     if merged.is_empty() {
         return Ok(Reviews::default());
     }
-    let lookup = Box::pin(read(MergedPlan { context, repository, run, json }, workspace, &merged));
+    let lookup =
+        Box::pin(read(MergedPlan { context, repository, run, summary: plan, json }, workspace, &merged));
     let timed_out = |_| Err(Error::Other("timed out".to_owned()));
     Ok(match tokio::time::timeout(TIME_LIMIT, lookup).await.unwrap_or_else(timed_out) {
         Ok(all) => Reviews { all, reading: Reading::Complete, counted: BTreeSet::new() },
@@ -115,24 +116,26 @@ async fn worth(
 ) -> Result<Result<BTreeSet<String>, Flaw>, store::Error> {
     let MergedPlan { context, repository, run, .. } = plan;
     let Some(user) = user else { return Ok(Err(Flaw::Unlinked)) };
-    let mut approved = Vec::new();
+    let mut shown = Vec::new();
+    let mut times = Vec::new();
     for record in merged {
         let Some(review) = given.get(&record.link.number) else { continue };
         let sightings: Option<Sightings> =
             context.store.tracked_named(&repository.key, &record.link.number.to_string()).await?;
-        match sightings.unwrap_or_default().approved_by(review, record, run.workspace) {
-            Ok(plan) => approved.push(plan),
+        let mut sightings = sightings.unwrap_or_default();
+        let (id, at) = match sightings.approved_by(review, record, run.workspace) {
+            Ok(plan) => plan,
             Err(flaw) => return Ok(Err(flaw)),
-        }
+        };
+        let Some(run) = context.store.runs_with(&[id]).await?.remove(&id) else {
+            return Ok(Err(Flaw::OtherPlan));
+        };
+        shown.push(Shown { run, inputs: sightings.inputs.remove(&id).flatten() });
+        times.push(at);
     }
-    let ids = Vec::from_iter(approved.iter().map(|(run, _)| *run));
-    let runs = context.store.runs_with(&ids).await?;
-    let shown = Vec::from_iter(ids.iter().filter_map(|id| runs.get(id)));
-    let Some(last) = shown.last().filter(|_| shown.len() == ids.len()) else {
-        return Ok(Err(Flaw::OtherPlan));
-    };
+    let Some(last) = shown.last() else { return Ok(Err(Flaw::OtherPlan)) };
     // Suspensions and withdrawals are dated by our clock. So are the plans, which precede the reviews.
-    let planned_at = shown.iter().fold(last.created_at, |first, one| first.min(one.created_at));
+    let planned_at = shown.iter().fold(last.run.created_at, |first, one| first.min(one.run.created_at));
     if context.authorizer().was_distrusted_since(user, planned_at) {
         return Ok(Err(Flaw::Distrusted));
     }
@@ -146,7 +149,7 @@ async fn worth(
     }
     let eligibility: Option<Eligibility> =
         context.store.tracked_named(&repository.key, &run.workspace.to_string()).await?;
-    let first = approved.iter().map(|(_, at)| *at).min();
+    let first = times.into_iter().min();
     let rules = eligibility.zip(first).map(|(eligibility, at)| eligibility.rules_of(user, at));
     Ok(rules.filter(|rules| !rules.is_empty()).ok_or(Flaw::NoApproverThen))
 }

@@ -1,4 +1,4 @@
-//! Masks what is sent to a forge.
+//! Masks what is sent to a forge or a chat, where it has more readers than its run, and stays.
 
 use std::sync::Arc;
 
@@ -41,9 +41,9 @@ impl ForgeMask {
         *address = self.apply(std::mem::take(address), Mask::masked_address);
     }
 
-    /// Masks an error or a report.
+    /// Masks an error or a report, and also whatever looks generated in it.
     pub fn message(&self, message: String) -> String {
-        self.apply(message, Mask::masked)
+        review::without_generated_words(&self.apply(message, Mask::masked))
     }
 
     fn apply(&self, text: String, masked: fn(&Mask, String) -> String) -> String {
@@ -82,7 +82,8 @@ impl ForgeMask {
             return Ok(outline);
         }
         let [original, mut masked] = plan.copies()?;
-        for mask in &self.0 {
+        let remote = Mask::of(&review::remote_credentials(&original));
+        for mask in self.0.iter().map(Arc::as_ref).chain(&remote) {
             mask.apply_to_plan(&mut masked)?;
         }
         Ok(PlanDiff::read_masked(&original, (masked != original).then_some(&masked), max_bytes)?)

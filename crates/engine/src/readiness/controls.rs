@@ -11,7 +11,7 @@ use lifecycle::id::{OrganizationId, RunId};
 use review::Review;
 use store::{PlanSummary, Run, Workspace};
 use watcher_rules::discovery::Proposals;
-use watcher_rules::reviews::Needed;
+use watcher_rules::review_news::Needed;
 use watcher_rules::{Flagged, Forecast};
 
 use crate::Engine;
@@ -146,8 +146,9 @@ impl Context {
                 config.approvals.values().filter(|rule| new_name.iter().any(|name| rule.covers(name)));
             for rule in Vec::from_iter(rules_of(&config, workspace).chain(of_place)) {
                 if self.has_change(plan, &rule.filter).await? {
-                    // A flag is a warning, which no review covers.
-                    let takes_reviews = rule.forge_reviews && flag.is_none();
+                    // A flag or a first plan is a warning, which no review covers.
+                    let takes_reviews =
+                        rule.forge_reviews && flag.is_none() && !self.holds_first_plan(workspace).await?;
                     needed.insert(self.needed(repository, run, workspace, rule, takes_reviews));
                 }
             }
@@ -155,6 +156,17 @@ impl Context {
             found.insert(run.id, (forecast, needed.into_iter().collect()));
         }
         Ok(found)
+    }
+
+    /// Whether the plan of the next push is likely to wait as the workspace's first.
+    async fn holds_first_plan(&self, workspace: &Workspace) -> Result<bool, store::Error> {
+        let baseline = self.store.baseline(workspace.id).await?;
+        if baseline.has_accepted_plan || baseline.rollout.last_apply.is_some() {
+            return Ok(false);
+        }
+        let settings = self.settings.of(workspace).await?.unwrap_or_default();
+        let is_unattended = settings.auto_apply || settings.auto_apply_reviewed;
+        Ok(settings.command_options.confirm_first_plan.unwrap_or(is_unattended))
     }
 
     /// Who could approve a pull request's plan under a rule. Of its authors, only the one who opened it is known yet.

@@ -81,6 +81,27 @@ impl Context {
         workspace: &Workspace,
     ) -> Result<Option<String>, store::Error> {
         let Some(settings) = self.settings.of_run(run).await? else { return Ok(None) };
+        self.inputs(workspace, settings).await
+    }
+
+    /// The same for the settings that a new run would get.
+    pub(crate) async fn inputs_of_new_run(
+        &self,
+        id: lifecycle::id::WorkspaceId,
+    ) -> Result<Option<String>, store::Error> {
+        let Some(workspace) = store::unless_lost(self.store.workspace(id).await)? else { return Ok(None) };
+        match self.settings.for_new_run(&workspace).await {
+            Ok(settings) => self.inputs(&workspace, settings).await,
+            Err(crate::Refusal::Failed(error)) if error.is_transient() => Err(error),
+            Err(_) => Ok(None),
+        }
+    }
+
+    async fn inputs(
+        &self,
+        workspace: &Workspace,
+        settings: Settings,
+    ) -> Result<Option<String>, store::Error> {
         let summary = self.stamp_of(workspace, settings).summary(stamp_key::of(self).await?);
         Ok(summary.map(|digest| digest.to_string()))
     }

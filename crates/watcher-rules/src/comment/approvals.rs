@@ -7,11 +7,11 @@ use lifecycle::reviews::Flaw;
 
 use super::Row;
 use crate::markdown::{code, names, plain};
-use crate::reviews::{Needed, ReviewNews};
+use crate::review_news::{Needed, ReviewNews};
 
 const MAX_BYTES: usize = 3_000;
 const OMITTED: &str = "\nThe runs say more about their approvals.\n";
-const ONLY_LATER: &str = "A review counts only for the plan that this comment showed when it was given.\n";
+const ONLY_LATER: &str = "A review counts only for the plan that this comment showed when it was given, and not from someone who committed here.\n";
 
 /// Says which workspaces will need approvals, who can give them, and where.
 pub(super) fn before_merge(text: &mut String, rows: &[Row<'_>]) {

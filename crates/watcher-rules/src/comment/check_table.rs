@@ -82,6 +82,13 @@ impl Check<'_> {
                 text.extend(["<br>", &entry]);
             }
         }
+        // What a check that passed everywhere has said is enough.
+        if self.group.result() == Verdict::Passed
+            && findings.is_empty()
+            && let Some((_, said)) = text.split_once("<br>")
+        {
+            text = format!("{} {said}", symbol(Verdict::Passed));
+        }
         text + if is_cut { "<br>The rest is in the review." } else { "" }
     }
 
@@ -142,6 +149,7 @@ impl Check<'_> {
     fn prefix(&self, runs: &[usize]) -> String {
         let mut results = self.group.results.iter();
         let is_named = results.next().is_some_and(|worst| worst.runs == runs)
+            && (self.group.result() != Verdict::Passed || runs.len() == self.rows.len())
             && results.all(|other| other.item.result == Verdict::Passed);
         if is_named { String::new() } else { format!("{}: ", checks::workspaces(runs, self.names)) }
     }

@@ -130,13 +130,13 @@ impl Comment<'_> {
                 (urgency, !row.has_details(), row.entry.workspace.as_str())
             });
         }
-        let mut text =
-            format!("### Terraform plan for {}\n\n", code(self.head.get(..10).unwrap_or(self.head)));
+        let mut text = format!("### Terraform plan for {}", code(self.head.get(..10).unwrap_or(self.head)));
         let _ = match self.obstacle {
-            Some(obstacle) => writeln!(text, "{obstacle}.\n"),
+            Some(obstacle) => writeln!(text, "\n\n{obstacle}.\n"),
             None => {
                 let link = self.review.as_ref().map(|url| format!(" [Open the review]({url})"));
-                writeln!(text, "{}{}\n", workspaces::headline(&self.plans), link.unwrap_or_default())
+                let headline = workspaces::headline(&self.plans) + &link.unwrap_or_default();
+                writeln!(text, ", as if merged into {}\n\n{headline}\n", code(self.base))
             }
         };
         if self.lacks_statuses {
@@ -186,12 +186,8 @@ impl Comment<'_> {
     }
 
     fn footnotes(&self, text: &mut String) {
-        if self.obstacle.is_none() {
-            let _ = write!(text, "\nPlans show the result of merging into {}.", code(self.base));
-            if self.withholds_values {
-                *text += " Values and messages are left out, because the forge does not say that this repository is private.";
-            }
-            *text += "\n";
+        if self.withholds_values {
+            *text += "\nValues and messages are left out, because the forge does not say that this repository is private.\n";
         }
         if self.is_open && self.plans.iter().any(|row| row.takes_commands) {
             *text += "\nComment `signalbox plan` to plan again. Nothing is applied before the merge; afterwards, this comment \

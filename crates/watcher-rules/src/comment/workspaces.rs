@@ -20,7 +20,10 @@ pub(super) fn headline(rows: &[Row<'_>]) -> String {
     };
     let having = |is_meant: fn(&Row<'_>) -> bool| Vec::from_iter(rows.iter().filter(|row| is_meant(row)));
     for (words, rows) in [
-        ("❌ Failed", having(|row| row.outcome.state == StatusState::Failure)),
+        (
+            "❌ Needs a fix from the author, or a retry",
+            having(|row| row.outcome.state == StatusState::Failure),
+        ),
         ("No plan yet", having(|row| row.outcome.state == StatusState::Pending && row.counts.is_none())),
         (
             "No plan",

@@ -4,9 +4,7 @@
 //! by the forge's clock.
 
 mod eligibility;
-mod news;
 mod sightings;
 
 pub use eligibility::{Approvers, Eligibility};
-pub use news::{Needed, ReviewNews};
 pub use sightings::Sightings;

@@ -23,6 +23,9 @@ pub struct Sightings {
     base: String,
     /// Oldest first, each with a time at which the forge had it.
     plans: BTreeMap<WorkspaceId, Vec<(RunId, Timestamp)>>,
+    /// The stamp of the workspace's settings when each of these plans was posted. `None` if they had changed since the plan.
+    #[serde(default)]
+    pub inputs: BTreeMap<RunId, Option<String>>,
 }
 
 impl Tracked for Sightings {
@@ -52,7 +55,21 @@ impl Sightings {
                 shown.drain(..shown.len().saturating_sub(MAX_PLANS));
             }
         }
-        Self { number: record.link.number, head: record.head.clone(), base: record.base.clone(), plans }
+        let mut inputs = known.map(|known| known.inputs.clone()).unwrap_or_default();
+        inputs.retain(|id, _| plans.values().flatten().any(|(run, _)| run == id));
+        Self {
+            number: record.link.number,
+            head: record.head.clone(),
+            base: record.base.clone(),
+            plans,
+            inputs,
+        }
+    }
+
+    /// The plans that have no entry in `inputs` yet.
+    pub fn without_inputs(&self) -> Vec<(WorkspaceId, RunId)> {
+        let all = self.plans.iter().flat_map(|(id, shown)| shown.iter().map(|(run, _)| (*id, *run)));
+        all.filter(|(_, run)| !self.inputs.contains_key(run)).collect()
     }
 
     fn is_of(&self, head: &str, base: &str) -> bool {
