@@ -133,16 +133,38 @@ impl Components {
     }
 
     /// Formats the search index lines, such as `provider registry.terraform.io/hashicorp/aws 5.1.0` and `module vpc
-    /// ./modules/vpc`.
-    pub fn lines(&self) -> Vec<String> {
+    /// ../vpc (modules/vpc)`. Given the `root` module's path in the repository, a local module gets its own, unless its source has it.
+    pub fn lines(&self, root: Option<&str>) -> Vec<String> {
+        let sources =
+            self.modules.iter().map(|module| (module.key.as_str(), module.source.as_str())).collect();
         let providers = self.providers.iter().filter(|(name, _)| !name.is_empty());
         let providers = providers.map(|(name, version)| format!("provider {name} {version}"));
         let modules = self.modules.iter().filter(|module| !module.source.is_empty());
         let modules = modules.map(|Module { key, source, version }| {
-            format!("module {key} {} {version}", public_source(source))
+            match root.and_then(|root| local_path(root, key, &sources)).filter(|path| !source.ends_with(path))
+            {
+                Some(path) => format!("module {key} {} ({path})", public_source(source)),
+                None => format!("module {key} {} {version}", public_source(source)),
+            }
         });
         providers.chain(modules).map(|line| line.trim_end().to_owned()).collect()
     }
+}
+
+/// Follows the calls from the root module to the one with this key. `None` if one is remote, or leaves the repository.
+fn local_path(root: &str, key: &str, sources: &BTreeMap<&str, &str>) -> Option<String> {
+    let callers = key.match_indices('.').map(|(end, _)| &key[..end]).chain([key]);
+    let is_local = |source: &&str| source.starts_with("./") || source.starts_with("../");
+    let steps = callers.map(|key| sources.get(key).copied().filter(is_local)).collect::<Option<Vec<_>>>()?;
+    let mut parts = Vec::new();
+    for part in [root].into_iter().chain(steps).flat_map(|path| path.split('/')) {
+        match part {
+            "" | "." => {}
+            ".." => drop(parts.pop()?),
+            name => parts.push(name),
+        }
+    }
+    Some(parts.join("/"))
 }
 
 /// Drops a URL's user and password, and every parameter but `ref`, because those can hold credentials.
@@ -201,13 +223,42 @@ mod tests {
     }
 
     #[test]
+    fn local_modules_have_their_path_in_the_repository() {
+        let module = |(key, source): (&str, &str)| Module {
+            key: key.into(),
+            source: source.into(),
+            ..Module::default()
+        };
+        let calls = [
+            ("app", "../../modules/app"),
+            ("app.db", "../db"),
+            ("own", "./parts/"),
+            ("outside", "../../../x"),
+            ("remote", "acme/vpc/aws"),
+            ("remote.inner", "./inner"),
+        ];
+        assert_eq!(
+            Components { modules: calls.map(module).into(), ..Components::default() }
+                .lines(Some("envs/prod")),
+            [
+                "module app ../../modules/app",
+                "module app.db ../db (modules/db)",
+                "module own ./parts/ (envs/prod/parts)",
+                "module outside ../../../x",
+                "module remote acme/vpc/aws",
+                "module remote.inner ./inner",
+            ]
+        );
+    }
+
+    #[test]
     fn nested_modules_are_listed_without_credentials() {
         let plan = r#"{"configuration": {
             "provider_config": {"aws": {"full_name": "example.com/x/aws", "version_constraint": "~> 5.0"}},
             "root_module": {"module_calls": {"app": {"source": "./app", "module": {"module_calls": {
                 "db": {"source": "git::https://ci:secret@example.com/db.git?sshkey=secret&ref=v2"}}}}}}}}"#;
         assert_eq!(
-            Components::of_plan_json(&mut plan.as_bytes()).unwrap().lines(),
+            Components::of_plan_json(&mut plan.as_bytes()).unwrap().lines(None),
             [
                 "provider example.com/x/aws ~> 5.0",
                 "module app ./app",

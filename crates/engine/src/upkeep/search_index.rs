@@ -82,8 +82,10 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
     let engine = context.settings.engine_of(&settings);
     let version =
         plan.map(|plan| plan.terraform_version.clone()).or(state.map(|state| state.meta.terraform_version));
+    // A unit's modules are relative to its source, which the plan does not name.
+    let root = (!settings.command_options.terragrunt).then_some(settings.working_directory.as_str());
     let components =
-        version.map(|version| format!("engine {engine} {version}")).into_iter().chain(components.lines());
+        version.map(|version| format!("engine {engine} {version}")).into_iter().chain(components.lines(root));
     // The key in an address can be a secret.
     let mask = secrets::of_workspace(context, &workspace).await?;
     let lines = |lines: Vec<String>| String::from_iter(lines.iter().map(|line| text::escaped(line) + "\n"));

@@ -15,8 +15,11 @@ use crate::record::{Inventory, InventorySources, Visibility};
 /// A removed workspace is searched while it has resources.
 const IS_LISTED: &str = " WHERE (w.removed_at IS NULL OR w.resources IS NOT NULL)";
 
+/// Increment it when the lines gain something, so that every workspace is indexed again.
+const FORMAT: u32 = 2;
+
 fn stamp(sources: &InventorySources) -> Result<String, Error> {
-    json(&(sources.state, sources.planned, sources.succeeded))
+    json(&(FORMAT, sources.state, sources.planned, sources.succeeded))
 }
 
 pub(crate) async fn outdated(db: &mut Db, visible: &Visibility) -> Result<Vec<InventorySources>, Error> {
