@@ -96,6 +96,11 @@ impl RunRequest {
             let why = "a run that can be applied uses the workspace's terraform version; only plan-only runs can choose another";
             return invalid("/data/attributes/terraform-version", why);
         }
+        if self.options.plan.upgrade.is_some() && !self.plan_only {
+            let why =
+                "a run that can be applied uses the lock file; only plan-only runs can upgrade providers";
+            return invalid("/data/attributes/upgrade", why);
+        }
         if self.save_plan && self.plan_only {
             return invalid(
                 "/data/attributes/save-plan",
@@ -155,6 +160,11 @@ mod tests {
         };
         let plan = PlanOptions { refresh_only: true, ..PlanOptions::default() };
         let refresh_only = with(RunOptions { plan, ..RunOptions::default() });
+        let upgrading = |plan_only| {
+            let mut request = RunRequest { plan_only, ..plain() };
+            request.options.plan.upgrade = Some(Box::default());
+            request
+        };
         let table = [
             (plain(), None),
             (with(message(&"é".repeat(2048))), None),
@@ -169,6 +179,8 @@ mod tests {
             (RunRequest { plan_only: true, allow_empty_apply: true, ..plain() }, Some("allow-empty-apply")),
             (RunRequest { terraform_version: "1.12.2".parse().ok(), ..plain() }, Some("terraform-version")),
             (RunRequest { terraform_version: "1.12.2".parse().ok(), plan_only: true, ..plain() }, None),
+            (upgrading(false), Some("upgrade")),
+            (upgrading(true), None),
             (variable("a", "\"b\""), None),
             (variable("a", "[60 * 60, 12345678901234567890123]"), None),
             (variable("a", "1 + 1)\nb = (2"), Some("variables")),

@@ -93,6 +93,9 @@ pub struct Step {
     /// [`StepEnd::NotStarted`](crate::StepEnd::NotStarted), and the execution continues.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub skip_if_exists: Option<PathBuf>,
+    /// The step is skipped in the same way if this file does not exist.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub skip_unless_exists: Option<PathBuf>,
     /// Its failure, timeout or interruption is logged, but affects neither the execution's outcome nor its `exit_code` and
     /// `killed`. Later steps still run unless a stop was requested.
     #[serde(default)]
@@ -285,6 +288,7 @@ impl Step {
             extra_environment: None,
             exported_environment: None,
             skip_if_exists: None,
+            skip_unless_exists: None,
             optional: false,
             confinement: None,
             continue_on: only_zero(),

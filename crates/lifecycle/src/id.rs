@@ -98,6 +98,8 @@ kinds! {
     TaskResult TaskResultId "taskrs-" "task result";
     /// How the hooks of a stage ended.
     HookResults HookResultsId "hookrs-" "hook results";
+    /// What the rehearsal of a provider upgrade has installed.
+    UpgradeResult UpgradeResultId "upgrs-" "upgrade result";
     /// A key for signing tokens.
     SigningKey SigningKeyId "sigkey-" "signing key";
     /// The key of the digests of plans' settings.

@@ -83,6 +83,7 @@ mod task_stage;
 pub mod turns;
 pub mod unapplied_plan;
 pub mod undo;
+pub mod upgrade;
 pub mod wire;
 
 pub use access::{AccessLevel, OrganizationPermissionSet, WorkspacePermissionSet};

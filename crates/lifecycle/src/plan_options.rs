@@ -7,6 +7,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 
 use crate::Refresh;
+use crate::upgrade::Upgrade;
 
 /// A run's options for `terraform plan`.
 ///
@@ -23,6 +24,8 @@ pub struct PlanOptions {
     pub target_addrs: Vec<String>,
     /// The addresses of the resources to replace.
     pub replace_addrs: Vec<String>,
+    /// The provider upgrade to rehearse.
+    pub upgrade: Option<Box<Upgrade>>,
 }
 
 /// A run's options for `terraform plan`, as the Terraform Enterprise API names them.
@@ -40,6 +43,9 @@ pub struct PlanAttributes {
     target_addrs: Vec<String>,
     /// The addresses of the resources to replace.
     replace_addrs: Vec<String>,
+    /// The provider upgrade that a plan-only run rehearses.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    upgrade: Option<Box<Upgrade>>,
 }
 
 impl Default for PlanAttributes {
@@ -49,13 +55,16 @@ impl Default for PlanAttributes {
 }
 
 impl From<PlanOptions> for PlanAttributes {
-    fn from(PlanOptions { refresh, refresh_only, target_addrs, replace_addrs }: PlanOptions) -> Self {
+    fn from(
+        PlanOptions { refresh, refresh_only, target_addrs, replace_addrs, upgrade }: PlanOptions,
+    ) -> Self {
         Self {
             refresh: refresh != Refresh::Skipped,
             minimal_refresh: refresh == Refresh::Minimal,
             refresh_only,
             target_addrs,
             replace_addrs,
+            upgrade,
         }
     }
 }
@@ -64,7 +73,7 @@ impl TryFrom<PlanAttributes> for PlanOptions {
     type Error = Contradiction;
 
     fn try_from(attributes: PlanAttributes) -> Result<Self, Contradiction> {
-        let PlanAttributes { refresh, minimal_refresh, refresh_only, target_addrs, replace_addrs } =
+        let PlanAttributes { refresh, minimal_refresh, refresh_only, target_addrs, replace_addrs, upgrade } =
             attributes;
         let refresh = match (refresh, minimal_refresh) {
             (true, false) => Refresh::Full,
@@ -75,7 +84,7 @@ impl TryFrom<PlanAttributes> for PlanOptions {
                 return Err(Contradiction { pointer: MINIMAL_REFRESH, why });
             }
         };
-        Ok(Self { refresh, refresh_only, target_addrs, replace_addrs })
+        Ok(Self { refresh, refresh_only, target_addrs, replace_addrs, upgrade })
     }
 }
 
@@ -112,7 +121,8 @@ impl PlanOptions {
 
     /// Returns the display names of the non-default modes, except [`Self::refresh`].
     pub fn modes(&self) -> Vec<&'static str> {
-        Vec::from_iter(self.refresh_only.then_some("refresh-only"))
+        let upgrade = self.upgrade.as_ref().map(|_| "provider upgrade");
+        self.refresh_only.then_some("refresh-only").into_iter().chain(upgrade).collect()
     }
 
     /// Validates the options against each other and against `destroy`.
@@ -149,6 +159,14 @@ impl PlanOptions {
             (destroy && replaces, "/data/attributes/replace-addrs", "a destroy run replaces nothing"),
             (no_address(&self.target_addrs), "/data/attributes/target-addrs", address),
             (no_address(&self.replace_addrs), "/data/attributes/replace-addrs", address),
+            (
+                self.upgrade
+                    .iter()
+                    .flat_map(|upgrade| &upgrade.providers)
+                    .any(|name| !Upgrade::is_provider(name)),
+                "/data/attributes/upgrade",
+                "each provider must be a name or a source address, such as aws or hashicorp/aws",
+            ),
         ];
         match table.into_iter().find(|(wrong, ..)| *wrong) {
             Some((_, pointer, why)) => Err(Contradiction { pointer, why }),
@@ -186,6 +204,7 @@ mod tests {
             refresh_only: true,
             target_addrs: vec!["a.b".into(), "module.c".into()],
             replace_addrs: vec!["d.e[\"x\"]".into()],
+            upgrade: None,
         };
         let arguments = ["-refresh-only", "-target=a.b", "-target=module.c", "-replace=d.e[\"x\"]"];
         assert_eq!(options.arguments(), arguments);
@@ -213,6 +232,10 @@ mod tests {
         let refresh_only = || PlanOptions { refresh_only: true, ..plain() };
         let replacing = |options| PlanOptions { replace_addrs: vec!["a.b".into()], ..options };
         let targeting = |address: &str| PlanOptions { target_addrs: vec![address.into()], ..plain() };
+        let upgrading = |name: &str| {
+            let upgrade = Upgrade { providers: vec![name.into()], lock_file: false };
+            PlanOptions { upgrade: Some(upgrade.into()), ..plain() }
+        };
         let table = [
             (plain(), true, None),
             (refresh_only(), false, None),
@@ -223,6 +246,8 @@ mod tests {
             (replacing(refresh_only()), false, Some("replace-addrs")),
             (replacing(plain()), true, Some("replace-addrs")),
             (replacing(plain()), false, None),
+            (upgrading("hashicorp/aws"), false, None),
+            (upgrading("aws 6"), false, Some("upgrade")),
             (targeting("a.b"), true, None),
             (targeting(" "), false, Some("target-addrs")),
             (targeting("a.b\n-destroy"), false, Some("target-addrs")),

@@ -121,7 +121,7 @@ impl<'r> Installer<'r> {
         let platform = toolchain::platform();
         let link = self.request.data_dir().join(format!("providers/{address}/{version}/{platform}"));
         // `plan` and `apply` verify a package that is used in place against the lock file's hashes.
-        if let Some(directory) = sources.first().and_then(|source| source.unpacked(&version))
+        if let Some(directory) = sources.first().and_then(|source| source.unpacked(&version, &platform))
             && let Some(h1) = self
                 .lock_file
                 .get(address)
@@ -135,7 +135,7 @@ impl<'r> Installer<'r> {
                 None,
             ));
         }
-        let offer = sources.iter().find_map(|source| source.offer(&version).transpose());
+        let offer = sources.iter().find_map(|source| source.offer(&version, &platform).transpose());
         let offer =
             offer.ok_or_else(|| Bypass::new(format!("v{version} has no package for {platform}")))??;
         let title = format!("{address} v{version}");

@@ -38,6 +38,7 @@ mod schemas;
 mod self_test;
 mod shortcuts;
 mod source;
+mod upgrade;
 mod workdir;
 
 pub use cache::{request_verification, trim};
@@ -53,3 +54,4 @@ pub use request::{
 pub use sandbox::Sandbox;
 pub use schemas::schemas_directory;
 pub use shortcuts::{Shortcut, Subject, Verdict, stored_verdict};
+pub use upgrade::{UpgradeRequest, run_report_upgrade, run_unlock};

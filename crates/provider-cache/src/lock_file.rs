@@ -17,6 +17,7 @@ pub(crate) struct LockFile {
 /// A `provider` block.
 pub(crate) struct Locked {
     pub(crate) version: Version,
+    pub(crate) constraints: Option<String>,
     pub(crate) hashes: Vec<String>,
     insertion: Insertion,
 }
@@ -54,6 +55,11 @@ impl LockFile {
 
     pub(crate) fn get(&self, address: &Address) -> Option<&Locked> {
         self.entries.get(&address.to_string())
+    }
+
+    /// The entries, by address.
+    pub(crate) const fn entries(&self) -> &BTreeMap<String, Locked> {
+        &self.entries
     }
 
     /// Returns the lock file's text with `selections` added, or `None` if it already has them. Hashes stay
@@ -103,7 +109,9 @@ fn decode(block: &Block<'_>, text: &str) -> Option<(String, Locked)> {
         None => (Vec::new(), Insertion::Attribute(version.span().start)),
     };
     let version = Version::parse(version.value.to_json().ok()?.as_str()?).ok()?;
-    Some((block.labels.first()?.as_str().to_owned(), Locked { version, hashes, insertion }))
+    let constraints = block.body.attribute("constraints");
+    let constraints = constraints.and_then(|text| Some(text.value.to_json().ok()?.as_str()?.to_owned()));
+    Some((block.labels.first()?.as_str().to_owned(), Locked { version, constraints, hashes, insertion }))
 }
 
 #[cfg(test)]

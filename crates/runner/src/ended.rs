@@ -91,6 +91,10 @@ impl Ended {
     pub fn with_plan(&self) -> Option<&ExecutionResult> {
         self.result().filter(|result| match &result.outcome {
             Outcome::Succeeded => true,
+            // It has generated configuration for imports.
+            Outcome::Failed { step, .. } if step == steps::PLAN => {
+                result.step(steps::SHOW_FAILED).and_then(executor::StepResult::exit_code) == Some(0)
+            }
             Outcome::Failed { step, .. } => {
                 let code = result.step(step).and_then(executor::StepResult::exit_code);
                 steps::is_hook(step, HookPoint::AfterPlan) && code.is_some_and(|code| code != 0)

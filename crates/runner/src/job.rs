@@ -9,6 +9,7 @@ use std::time::Duration;
 use lifecycle::hook::Hook;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::state_edit::StateEdit;
+use lifecycle::upgrade::Upgrade;
 use lifecycle::{CommandOptions, Refresh};
 pub use module_cache::LoginScope;
 use serde::{Deserialize, Serialize};
@@ -175,6 +176,9 @@ pub struct Plan {
     /// The command to try on a copy of the state, instead of `terraform plan`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state_edit: Option<StateEdit>,
+    /// The provider upgrade to rehearse.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade: Option<Upgrade>,
     /// Whether to generate configuration for imports.
     pub generate_configuration: bool,
     /// Whether to record provider schemas, which clients need to show a saved plan.

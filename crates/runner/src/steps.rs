@@ -20,12 +20,17 @@ pub const CHECK_ENCRYPTION: &str = "check-state-encryption";
 pub const CHECK_KEY_VARIABLES: &str = "check-key-variables";
 /// Refuses a state in a temporary directory.
 pub const CHECK_STATE_PATH: &str = "check-state-path";
+/// Removes the providers of an upgrade from the run's lock file.
+pub const UNLOCK_PROVIDERS: &str = "unlock-providers";
+/// Records which versions an upgrade has installed.
+pub const REPORT_UPGRADE: &str = "report-upgrade";
 /// Creates the plan.
 pub const PLAN: &str = "terraform plan";
 pub(crate) const PROVIDERS: &str = "install-providers";
 pub(crate) const GET: &str = "terraform get";
 pub(crate) const INIT: &str = "terraform init";
 pub(crate) const SHOW: &str = "terraform show";
+pub(crate) const SHOW_FAILED: &str = "terraform show (for the generated configuration)";
 pub(crate) const APPLY: &str = "terraform apply";
 pub(crate) const PULL: &str = "terraform state pull";
 
@@ -46,5 +51,5 @@ pub(crate) fn hook_of(step: &str) -> Option<(HookPoint, &str)> {
 
 /// Whether this step of a plan waits for the network rather than for the CPU.
 pub fn is_download(step: &str) -> bool {
-    step.starts_with(INIT) || [INSTALL, MODULES, GET, PROVIDERS].contains(&step)
+    step.starts_with(INIT) || [INSTALL, MODULES, GET, PROVIDERS, REPORT_UPGRADE].contains(&step)
 }

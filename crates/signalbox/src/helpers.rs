@@ -44,6 +44,8 @@ fn helper(name: &str) -> Option<Helper> {
         steps::INSPECT_UNIT => Some(terragrunt::run_inspect),
         steps::ASSUME_ROLE => Some(terragrunt::run_assume_role),
         steps::MODULES => Some(module_cache::run_install),
+        steps::UNLOCK_PROVIDERS => Some(provider_cache::run_unlock),
+        steps::REPORT_UPGRADE => Some(provider_cache::run_report_upgrade),
         schema_cache::READ => Some(schema_cache::run_read),
         "executor" => Some(executor::run),
         "policy-check" => Some(policy::run_check),

@@ -101,8 +101,8 @@ pub use record::{
     RunTask, RunTrigger, RunUpdate, RunWrite, SALT, SCHEDULE, STATE_REPAIR, Settings, SignIn, SigningKey,
     Slice, Source, SshKey, StampKey, StateBinding, StateStorage, StateUpload, StateVersion, StoredRelations,
     TagKind, TaskResult, TaskStageRecord, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token,
-    Tracked, TrackedWrite, TriggeredBy, UnindexedChanges, Variable, VariableCategory, VariableSet,
-    VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waived, Waiver, Workspace,
+    Tracked, TrackedWrite, TriggeredBy, UnindexedChanges, UpgradeResult, Variable, VariableCategory,
+    VariableSet, VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waived, Waiver, Workspace,
     WorkspaceFilter, WorkspaceOrder, WorkspaceTask, change_id,
 };
 pub use record::{

@@ -23,6 +23,7 @@ pub(crate) fn run(form: &Submitted) -> NewRun {
                 _ => Refresh::Full,
             },
             refresh_only: kind == "refresh-only",
+            upgrade: None,
             target_addrs: lines(&form.text("targets")),
             replace_addrs: lines(&form.text("replace")),
         },

@@ -38,8 +38,10 @@ mod state_diff;
 mod state_edit;
 mod tfrun;
 mod tokens;
+mod upgrade;
 mod users;
 mod vcs;
+mod working_tree;
 mod workspace_counts;
 pub(crate) mod workspace_notices;
 pub(crate) mod workspace_status;
@@ -83,6 +85,9 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Streams `change` events for all visible runs and workspaces.")
             .parameters(&AFTER)
             .to(events::stream),
+        get("/api/signalbox/v1/runs/{run}/upgrade", Action::Read)
+            .summary("Reads the provider versions and the new lock file of a run that rehearsed an upgrade.")
+            .to(upgrade::show),
         get("/api/signalbox/v1/runs/{run}/review", Action::Read)
             .summary("Reads a run's planned changes, most destructive first, without values.")
             .to(review::show),
@@ -322,6 +327,7 @@ pub(crate) fn operations() -> Vec<Operation> {
     ];
     all.into_iter()
         .chain(changes::operations())
+        .chain(working_tree::operations())
         .chain(agent::operations())
         .map(|operation| operation.with_group("Extensions"))
         .collect()

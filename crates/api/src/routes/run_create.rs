@@ -267,6 +267,7 @@ mod tests {
             refresh_only: true,
             target_addrs: vec!["a.b".into()],
             replace_addrs: vec!["c.d".into()],
+            upgrade: None,
         };
         assert_eq!(request.options.plan, plan);
         assert_eq!(request.options.variables, [RunVariable { key: "region".into(), value: "\"x\"".into() }]);

@@ -216,6 +216,7 @@ impl StartArgs {
                 refresh_only: self.refresh_only,
                 target_addrs: self.target.clone(),
                 replace_addrs: self.replace.clone(),
+                upgrade: None,
             },
             message: self.message.clone(),
             is_destroy: self.destroy,

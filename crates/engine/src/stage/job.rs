@@ -96,6 +96,7 @@ pub(crate) async fn plan(
         refresh: run.options.plan.refresh,
         force_unlock: run.options.force_unlock.clone(),
         state_edit: run.options.state_edit.as_deref().cloned(),
+        upgrade: run.options.plan.upgrade.as_deref().cloned(),
         generate_configuration: run.options.generate_configuration,
         provider_schemas: run.facts.save_plan,
         may_create_workspace,

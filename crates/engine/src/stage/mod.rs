@@ -25,10 +25,12 @@ mod recover;
 mod reviewed;
 mod stale_states;
 mod state_encryption;
+mod upgrade_report;
 mod verify;
 
 pub(crate) use apply::conclude_late;
 pub(crate) use conclusion::{Conclusion, closing_message, failed};
+pub use diagnostic::Diagnostic;
 pub use policy_check::set_settings;
 pub(crate) use recover::recover_tokens;
 

@@ -14,7 +14,10 @@ use super::configuration::store_configuration;
 use super::diagnostic::append_module_advice;
 use super::plan_files::{Plan, make_durable, read_plan};
 use super::reviewed;
-use super::{ancestry, basis, changed_versions, inputs, provenance, stale_states, state_encryption, verify};
+use super::{
+    ancestry, basis, changed_versions, inputs, provenance, stale_states, state_encryption, upgrade_report,
+    verify,
+};
 use crate::consent::of_plan::approvals_of;
 use crate::context::Context;
 use crate::logs::{log, secrets};
@@ -51,6 +54,9 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         Ended::Finished(result) if result.outcome == Outcome::Succeeded => Some(result),
         _ => None,
     };
+    if run.options.plan.upgrade.is_some() {
+        Box::pin(upgrade_report::keep(context, run, workspace, &run_dir)).await?;
+    }
     // Run concurrently, so that the disk syncs overlap.
     let keep_plan = async {
         if created.is_none() {
@@ -101,6 +107,8 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     }
     let had_resources = plan.as_ref().is_some_and(|plan| plan.file.had_resources);
     let found = match (created, ended.with_plan().zip(plan.as_ref())) {
+        // The plan has at least the imports for which it generated configuration.
+        (None, Some((_, plan))) if plan.file.errored => PlanOutcome::Changes,
         (None, Some((result, plan))) => self::outcome(result, &plan.file).0,
         _ => outcome,
     };
@@ -139,7 +147,8 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     Ok(Conclusion { event: Event::PlanEnded { outcome, policies }, why, update })
 }
 
-/// The plan that an `after_plan` hook has rejected. It is only displayed, so the hook's failure stays the run's error if it is unreadable.
+/// The plan that an `after_plan` hook has rejected, or that failed after generating configuration. It is only displayed, so the run
+/// keeps its error if it is unreadable.
 async fn rejected_plan(
     context: &Context,
     run: &Run,

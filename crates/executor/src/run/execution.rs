@@ -95,7 +95,10 @@ impl Execution {
                 results.push(StepResult::not_started(&step.name, "the execution ended before it"));
                 continue;
             }
-            if step.skip_if_exists.as_ref().is_some_and(|path| self.spec.resolve(path).exists()) {
+            let exists = |path: &Option<std::path::PathBuf>| {
+                path.as_ref().map(|path| self.spec.resolve(path).exists())
+            };
+            if exists(&step.skip_if_exists) == Some(true) || exists(&step.skip_unless_exists) == Some(false) {
                 results.push(StepResult::not_started(&step.name, "it was not needed"));
                 continue;
             }

@@ -153,7 +153,7 @@ pub(super) fn sha256(path: &Path) -> io::Result<String> {
 }
 
 /// Go's directory hash: the SHA-256 of a `sha256sum` listing that is sorted by name.
-fn h1<'a>(sums: impl Iterator<Item = (&'a String, &'a String)>) -> String {
+pub(crate) fn h1<'a>(sums: impl Iterator<Item = (&'a String, &'a String)>) -> String {
     let listing: String = sums.flat_map(|(name, sum)| [sum, "  ", name, "\n"]).collect();
     format!("h1:{}", BASE64_STANDARD.encode(Sha256::digest(listing)))
 }

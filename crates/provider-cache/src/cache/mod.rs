@@ -23,6 +23,7 @@ use std::time::SystemTime;
 use sha2::{Digest as _, Sha256};
 
 use self::manifest::Manifest;
+pub(crate) use self::manifest::h1;
 use self::staging::Staging;
 
 const PACKAGES: &str = "packages";
@@ -104,6 +105,26 @@ impl<'c> Slot<'c> {
     /// Records that this source delivered the package. A receipt that a crash truncates only costs a download.
     pub(crate) fn write_receipt(&self, entry: &Entry) -> io::Result<()> {
         fs::write(&self.receipt, &entry.digest)
+    }
+
+    /// The hashes of the [archive](Self::archive), if it matches one of the source's checksums. It is not added to the cache.
+    pub(crate) fn measure(&self, checksums: &[String]) -> io::Result<Vec<String>> {
+        let digest = manifest::sha256(&self.archive())?;
+        let manifest = Manifest::unpack(&self.archive(), &self.staging.join(FILES))?;
+        if !matches(&digest, &manifest, checksums) {
+            return Err(io::Error::other("the package does not match its source's checksum"));
+        }
+        Ok(vec![manifest.h1(), format!("zh:{digest}"), manifest.archive_h1])
+    }
+
+    /// The hashes that [`Self::remember`] has stored in place of a receipt.
+    pub(crate) fn remembered(&self) -> Option<Vec<String>> {
+        touch(&self.receipt);
+        serde_json::from_slice(&fs::read(&self.receipt).ok()?).ok()
+    }
+
+    pub(crate) fn remember(&self, hashes: &[String]) -> io::Result<()> {
+        fs::write(&self.receipt, serde_json::to_vec(hashes)?)
     }
 
     fn lock_package(&self, digest: &str) -> io::Result<(PathBuf, Staging)> {

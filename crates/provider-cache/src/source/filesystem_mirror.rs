@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use serde_json::json;
 use versions::Version;
 
-use super::offer::{Offer, Source};
+use super::offer::{Listing, Offer, Source};
 use crate::address::Address;
 use crate::constraint::parse_version;
 use crate::error::{Bypass, Error};
@@ -64,8 +64,7 @@ impl<'s> FilesystemMirror<'s> {
         Ok(Self { request, root: root.to_owned(), packages })
     }
 
-    fn package(&self, version: &Version) -> Option<&Package> {
-        let platform = toolchain::platform();
+    fn package(&self, version: &Version, platform: &str) -> Option<&Package> {
         self.packages.iter().find(|package| package.version == *version && package.platform == platform)
     }
 
@@ -90,14 +89,19 @@ impl Source for FilesystemMirror<'_> {
         Ok(self.packages.iter().map(|package| package.version.clone()).collect())
     }
 
-    fn unpacked(&self, version: &Version) -> Option<PathBuf> {
-        self.package(version)
+    fn listing(&self, version: &Version) -> Result<Listing, Bypass> {
+        let packages = self.packages.iter().filter(|package| package.version == *version);
+        Ok(packages.map(|package| (package.platform.clone(), Vec::new())).collect())
+    }
+
+    fn unpacked(&self, version: &Version, platform: &str) -> Option<PathBuf> {
+        self.package(version, platform)
             .filter(|package| !package.is_archive && self.root.is_absolute())
             .map(|package| package.path.clone())
     }
 
-    fn offer(&self, version: &Version) -> Result<Option<Offer<'_>>, Bypass> {
-        let Some(Package { path, is_archive, .. }) = self.package(version) else { return Ok(None) };
+    fn offer(&self, version: &Version, platform: &str) -> Result<Option<Offer<'_>>, Bypass> {
+        let Some(Package { path, is_archive, .. }) = self.package(version, platform) else { return Ok(None) };
         let origin = self.root.display().to_string();
         if !is_archive {
             return Err(Bypass::new(format!("it is already unpacked in {origin}")));

@@ -16,7 +16,7 @@ use versions::Engine;
 use self::filesystem_mirror::FilesystemMirror;
 use self::http::Http;
 use self::network_mirror::NetworkMirror;
-pub(crate) use self::offer::{Offer, Source};
+pub(crate) use self::offer::{Listing, Offer, Source};
 use self::registry::Registry;
 use crate::address::{Address, default_registry};
 use crate::error::Bypass;

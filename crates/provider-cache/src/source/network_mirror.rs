@@ -9,7 +9,7 @@ use url::Url;
 use versions::Version;
 
 use super::http::{self, Http};
-use super::offer::{Offer, Source};
+use super::offer::{Listing, Offer, Source};
 use crate::constraint::parse_version;
 use crate::error::Bypass;
 
@@ -46,12 +46,18 @@ impl Source for NetworkMirror<'_> {
         }
     }
 
-    fn offer(&self, version: &Version) -> Result<Option<Offer<'_>>, Bypass> {
+    fn listing(&self, version: &Version) -> Result<Listing, Bypass> {
+        let url = http::below(&self.url, &format!("{version}.json"));
+        let Some(document) = self.http.find(&url, self.token)? else { return Ok(Listing::new()) };
+        let archives = document.json::<Release>()?.archives.into_iter();
+        Ok(archives.map(|(platform, archive)| (platform, archive.hashes.unwrap_or_default())).collect())
+    }
+
+    fn offer(&self, version: &Version, platform: &str) -> Result<Option<Offer<'_>>, Bypass> {
         let url = http::below(&self.url, &format!("{version}.json"));
         // The engine also treats 404 as an error here, and does not try the next method.
         let document = self.http.get(&url, self.token)?;
-        let platform = toolchain::platform();
-        let Some(archive) = document.json::<Release>()?.archives.remove(&platform) else { return Ok(None) };
+        let Some(archive) = document.json::<Release>()?.archives.remove(platform) else { return Ok(None) };
         let download = document.link(&archive.url)?;
         let checksums = archive.hashes.unwrap_or_default();
         let revision =

@@ -1,5 +1,6 @@
 //! The interface of provider installation methods.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use versions::Version;
@@ -11,14 +12,25 @@ pub(crate) trait Source {
     /// The available versions, for any platform. Notices such as a deprecation are passed to `warn`.
     fn versions(&self, warn: &dyn Fn(&str)) -> Result<Vec<Version>, Bypass>;
 
-    /// The package for this platform, if the source has one.
-    fn offer(&self, version: &Version) -> Result<Option<Offer<'_>>, Bypass>;
+    /// The platforms of a version, each with the hashes that are known without a download.
+    fn listing(&self, version: &Version) -> Result<Listing, Bypass>;
 
-    /// Returns the absolute directory of this platform's package, if the source has it unpacked.
-    fn unpacked(&self, _: &Version) -> Option<PathBuf> {
+    /// Whether the provider's publisher makes the listing. The engine then locks all its hashes.
+    fn is_origin(&self) -> bool {
+        false
+    }
+
+    /// The package for a platform, if the source has one.
+    fn offer(&self, version: &Version, platform: &str) -> Result<Option<Offer<'_>>, Bypass>;
+
+    /// Returns the absolute directory of a platform's package, if the source has it unpacked.
+    fn unpacked(&self, _: &Version, _platform: &str) -> Option<PathBuf> {
         None
     }
 }
+
+/// Hashes by platform.
+pub(crate) type Listing = BTreeMap<String, Vec<String>>;
 
 /// Writes a package's archive to a new file.
 pub(crate) type Fetch<'s> = Box<dyn FnOnce(&Path) -> Result<(), Bypass> + 's>;

@@ -8,7 +8,7 @@ use url::Url;
 use versions::Version;
 
 use super::http::{self, Document, Http};
-use super::offer::{Offer, Source};
+use super::offer::{Listing, Offer, Source};
 use crate::constraint::parse_version;
 use crate::error::Bypass;
 
@@ -74,10 +74,14 @@ pub(super) fn discover(http: &Http, config: &CliConfig, host: &str) -> Result<Ur
 }
 
 impl Registry<'_> {
-    /// Checks that the package's checksum is in a list that one of its keys has signed.
-    fn authenticate(&self, document: &Document, package: &Package) -> Result<(), Bypass> {
+    fn package_url(&self, version: &Version, platform: &str) -> Url {
+        http::below(&self.url, &format!("{version}/download/{}", platform.replace('_', "/")))
+    }
+
+    /// Checks that the package's checksum is in a list that one of its keys has signed, and returns the list.
+    fn authenticate(&self, document: &Document, package: &Package) -> Result<String, Bypass> {
         let sums = self.http.get(&document.link(&package.shasums_url)?, None)?.body;
-        let listing = String::from_utf8_lossy(&sums);
+        let listing = String::from_utf8_lossy(&sums).into_owned();
         if !toolchain::sum_of(&listing, &package.filename)
             .is_some_and(|sum| sum.eq_ignore_ascii_case(&package.shasum))
         {
@@ -85,13 +89,13 @@ impl Registry<'_> {
         }
         let keys = package.keys();
         if keys.is_empty() && self.allow_unsigned {
-            return Ok(());
+            return Ok(listing);
         }
         let signature = self.http.get(&document.link(&package.shasums_signature_url)?, None)?.body;
         let mut refusal = VerifyError::NotSigned;
         for key in keys {
             match PublicKey::read(key.as_bytes()).and_then(|key| key.verify(&sums, &signature)) {
-                Ok(()) => return Ok(()),
+                Ok(()) => return Ok(listing),
                 Err(error) => refusal = error,
             }
         }
@@ -109,12 +113,32 @@ impl Source for Registry<'_> {
         Ok(versions.iter().flatten().filter_map(|release| parse_version(&release.version)).collect())
     }
 
-    fn offer(&self, version: &Version) -> Result<Option<Offer<'_>>, Bypass> {
-        let platform = toolchain::platform();
-        let url = http::below(&self.url, &format!("{version}/download/{}", platform.replace('_', "/")));
+    fn listing(&self, version: &Version) -> Result<Listing, Bypass> {
+        let url = self.package_url(version, &toolchain::platform());
+        let Some(document) = self.http.find(&url, self.token)? else { return Ok(Listing::new()) };
+        let sums = self.authenticate(&document, &document.json()?)?;
+        let mut listing = Listing::new();
+        for (sum, file) in sums.lines().filter_map(|line| line.split_once(char::is_whitespace)) {
+            // The list also has other files, such as the release's manifest. They count as the platform "".
+            let platform =
+                file.split_once(&format!("_{version}_")).and_then(|(_, end)| end.strip_suffix(".zip"));
+            listing
+                .entry(platform.unwrap_or_default().to_owned())
+                .or_default()
+                .push(format!("zh:{}", sum.to_lowercase()));
+        }
+        Ok(listing)
+    }
+
+    fn is_origin(&self) -> bool {
+        true
+    }
+
+    fn offer(&self, version: &Version, platform: &str) -> Result<Option<Offer<'_>>, Bypass> {
+        let url = self.package_url(version, platform);
         let Some(document) = self.http.find(&url, self.token)? else { return Ok(None) };
         let package: Package = document.json()?;
-        if !package.is_compatible(&platform) {
+        if !package.is_compatible(platform) {
             return Err(Bypass::new("the package is for another platform or plugin protocol"));
         }
         let checksums = vec![format!("zh:{}", package.shasum.to_lowercase())];

@@ -140,17 +140,19 @@ impl Commands<'_> {
         plan.continue_on = vec![0, 2];
         plan.must_write = vec![run_dir.plan()];
         plan.exclusive = Some(run_dir.slot_lock());
-
-        let mut show = self.command(Subcommand::Show, &["-json"]);
-        show.arguments.push(run_dir.plan().display().to_string());
-        show.stdout = Stdout::File(run_dir.plan_json());
-        steps.extend([plan, show]);
+        steps.extend([plan, self.show()]);
         if job.provider_schemas {
             // The Terraform CLI needs the schemas to show a saved plan.
             let schemas = self.command(Subcommand::ProvidersSchema, &["-json"]);
             steps.push(Step { stdout: Stdout::File(run_dir.provider_schemas()), ..schemas });
         }
         steps
+    }
+
+    pub(super) fn show(&self) -> Step {
+        let mut show = self.command(Subcommand::Show, &["-json"]);
+        show.arguments.push(self.run_dir.plan().display().to_string());
+        Step { stdout: Stdout::File(self.run_dir.plan_json()), ..show }
     }
 
     /// Builds the apply step for a plan created by engine `version`.

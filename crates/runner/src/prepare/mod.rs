@@ -21,6 +21,7 @@ mod state_edit;
 mod state_path;
 mod subcommand;
 mod unit;
+mod upgrade;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

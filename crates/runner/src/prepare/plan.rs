@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use executor::{Spec, Stdout, Step};
+use executor::{OnFailure, Spec, Stdout, Step};
 use lifecycle::hook::HookPoint;
 use lifecycle::{Stage, StageError};
 use versions::Engine;
@@ -12,7 +12,9 @@ use super::environment::{self, Environment};
 use super::hooks::{Hooks, connect_exports};
 use super::install::{self, ResolvedEngine, warning_about_state};
 use super::setup::{self, Ready};
-use super::{checkout, confinement, module_cache, provider_cache, schemas, state_edit, state_path, unit};
+use super::{
+    checkout, confinement, module_cache, provider_cache, schemas, state_edit, state_path, unit, upgrade,
+};
 use crate::job::{Configuration, Fetch, JobSpec, Plan};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -20,7 +22,7 @@ use crate::run_dir::RunDir;
 use crate::run_files::create_directory;
 use crate::stage_settings::StageSettings;
 use crate::state_encryption::{DIFFERS, MAY_DIFFER};
-use crate::steps::{CHECK_ENCRYPTION, PULL, SHOW};
+use crate::steps::{CHECK_ENCRYPTION, PLAN, PULL, SHOW, SHOW_FAILED};
 use crate::terraform::preamble;
 use crate::workdir::Workdir;
 use crate::{checkouts, refresh, replacements};
@@ -78,10 +80,13 @@ pub(super) async fn plan(
     spec.preamble += &refresh::announce(&run_dir, plan, &terraform)?;
     spec.preamble += &plan.notes;
     spec.preamble.extend(plan.state_written_by.as_ref().and_then(|by| warning_about_state(&terraform, by)));
-    let Ready { stages, scope, variables, warnings } =
+    let Ready { mut stages, scope, variables, warnings } =
         setup::write(runner, job, &plan.setup, terraform, &place, owner).await?;
     spec.preamble += &warnings;
-    let providers = provider_cache::step(runner, job, &run_dir, &stages, scope)?;
+    if plan.upgrade.is_some() {
+        upgrade::override_options(&mut stages.options);
+    }
+    let providers = provider_cache::step(runner, job, &run_dir, &stages, scope.clone())?;
     let may_cache_schemas = job.schema_cache && providers.is_some();
     let hooks = Hooks { runner, run_dir: &run_dir, place: &place, stages: &stages };
     let before_init = hooks.at(HookPoint::BeforeInit);
@@ -94,10 +99,14 @@ pub(super) async fn plan(
     }
     spec.steps.extend(module_cache::step(runner, job, plan, &place, &stages)?);
     let mut steps = terraform_steps(runner, plan, &run_dir, &place, &stages, providers)?;
+    if let Some(wanted) = &plan.upgrade {
+        let install = provider_cache::request(runner, job, &run_dir, &stages, scope);
+        upgrade::add_steps(runner, &run_dir, wanted, install, &mut steps)?;
+    }
     let extras = unit::Extras { runner, run_dir: &run_dir, place: &place, stages: &stages };
     steps.splice(..0, extras.role(Stage::Plan));
     extras.add_hooks(&mut steps, crate::steps::INIT, "init");
-    extras.add_hooks(&mut steps, crate::steps::PLAN, "plan");
+    extras.add_hooks(&mut steps, PLAN, "plan");
     unit::wrap(runner, &stages, Stage::Plan, &mut steps);
     if may_cache_schemas {
         schemas::wrap(runner, &run_dir, &stages, &mut steps)?;
@@ -179,12 +188,30 @@ fn terraform_steps(
         }
         steps.push(confined(step));
     }
+    if plan.generate_configuration {
+        steps.extend(keep_generated(runner, &commands).map(confined));
+    }
     if stages.terraform().engine == Engine::Tofu {
         steps.extend(encryption_steps(runner, &commands).map(confined));
     }
     steps.extend(check_replacements(runner, plan, run_dir));
     steps.extend(hooks.at(HookPoint::AfterPlan));
     Ok(steps)
+}
+
+/// Reads a plan that has failed after generating configuration, as most plans of real resources do. Clients take that from its JSON.
+fn keep_generated(runner: &Runner, commands: &Commands<'_>) -> impl Iterator<Item = Step> {
+    let Commands { run_dir, stages } = commands;
+    // Without this check, the keys of the state's encryption would be stored with the plan.
+    let [check, _] = encryption_steps(runner, commands);
+    let check = Step { name: format!("{CHECK_ENCRYPTION} (for the generated configuration)"), ..check };
+    let show = Step { name: SHOW_FAILED.to_owned(), ..commands.show() };
+    (stages.terraform().engine == Engine::Tofu).then_some(check).into_iter().chain([show]).map(|step| Step {
+        optional: true,
+        on_failure: Some(OnFailure { of: PLAN.to_owned(), output: run_dir.root().join("failed-generation") }),
+        skip_unless_exists: Some(run_dir.generated()),
+        ..step
+    })
 }
 
 /// Finds out what the daemon must know about OpenTofu's encryption.

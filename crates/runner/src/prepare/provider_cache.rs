@@ -1,5 +1,7 @@
 //! The step that links a run's providers from the shared cache before `terraform init`.
 
+use std::path::Path;
+
 use cli_config::ReadScope;
 use executor::Step;
 use lifecycle::StageError;
@@ -23,35 +25,54 @@ pub(super) fn step(
     stages: &StageSettings,
     scope: ReadScope,
 ) -> Result<Option<Step>, StageError> {
-    let size = runner.settings().provider_cache_bytes;
-    let Some((cli_config, max_cache_bytes)) = stages.environment.get(CLI_CONFIG).zip(size) else {
+    if runner.settings().provider_cache_bytes.is_none() {
         return Ok(None);
-    };
-    let packages_dir = run_dir.providers();
-    std::fs::create_dir_all(&packages_dir)
-        .map_err(|error| StageError::file("create", &packages_dir, &error))?;
-    let request = InstallRequest {
+    }
+    let Some(request) = request(runner, job, run_dir, stages, scope) else { return Ok(None) };
+    std::fs::create_dir_all(&request.packages_dir)
+        .map_err(|error| StageError::file("create", &request.packages_dir, &error))?;
+    let path = run_dir.providers_request();
+    write_private(&path, &request)?;
+    Ok(Some(Step {
+        skip_if_exists: Some(run_dir.no_cache_marker()),
+        ..helper(runner, run_dir, PROVIDERS, &path)
+    }))
+}
+
+/// Not confined, because hard links cannot cross mounts. It enforces the request's scope itself, and no workspace variable reaches it.
+pub(super) fn helper(runner: &Runner, run_dir: &RunDir, name: &str, request: &Path) -> Step {
+    Step {
+        environment: Some(Default::default()),
+        working_dir: Some(run_dir.root().to_owned()),
+        ..Step::new(name, runner.program()).arguments([name.to_owned(), request.display().to_string()])
+    }
+}
+
+/// Describes how the run installs providers. `None` if its CLI configuration is unknown.
+pub(super) fn request(
+    runner: &Runner,
+    job: &JobSpec,
+    run_dir: &RunDir,
+    stages: &StageSettings,
+    scope: ReadScope,
+) -> Option<InstallRequest> {
+    let size = runner.settings().provider_cache_bytes;
+    Some(InstallRequest {
         engine: stages.terraform().engine,
         working_dir: stages.root.clone(),
-        cli_config: stages.root.join(cli_config),
+        cli_config: stages.root.join(stages.environment.get(CLI_CONFIG)?),
         environment: provider_cache::relevant_environment(&stages.environment),
         scope,
-        cache_dir: provider_cache_dir(&runner.data_dir),
-        max_cache_bytes,
-        packages_dir,
+        cache_dir: match size {
+            Some(_) => provider_cache_dir(&runner.data_dir),
+            None => run_dir.root().join("provider-download"),
+        },
+        max_cache_bytes: size.unwrap_or_default(),
+        packages_dir: run_dir.providers(),
         schemas: schemas::reader(runner, job, run_dir, stages),
         shortcuts: Shortcuts::Earned(self_test(runner, run_dir, stages.terraform()).into()),
         init: Options::for_provider_cache(&stages.options.init),
-    };
-    let path = run_dir.providers_request();
-    write_private(&path, &request)?;
-    // Not confined, because hard links cannot cross mounts. It enforces `scope` itself, and no workspace variable reaches it.
-    let mut step =
-        Step::new(PROVIDERS, runner.program()).arguments([PROVIDERS.to_owned(), path.display().to_string()]);
-    step.environment = Some(Default::default());
-    step.skip_if_exists = Some(run_dir.no_cache_marker());
-    step.working_dir = Some(run_dir.root().to_owned());
-    Ok(Some(step))
+    })
 }
 
 fn self_test(runner: &Runner, run_dir: &RunDir, terraform: Terraform) -> SelfTest {

@@ -88,6 +88,7 @@ impl RunDir {
             self.variables_request(),
             self.ssh_key(),
             self.secrets(),
+            self.upgrade_request(),
             self.exports(Stage::Plan),
             self.exports(Stage::Apply),
             self.backend_config(),

@@ -181,6 +181,16 @@ impl RunDir {
         self.root.join("providers.json")
     }
 
+    /// The request for the steps of a provider upgrade.
+    pub(crate) fn upgrade_request(&self) -> PathBuf {
+        self.root.join("upgrade-request.json")
+    }
+
+    /// What a provider upgrade has installed.
+    pub fn upgrade_report(&self) -> PathBuf {
+        self.root.join("upgrade.json")
+    }
+
     /// Hard links to the cached providers that the run uses. Read-only to terraform.
     pub fn providers(&self) -> PathBuf {
         self.root.join("providers")

@@ -81,6 +81,7 @@ enum Output {
     PrintedState,
     Secrets,
     HookReports,
+    Upgrade,
 }
 
 impl Output {
@@ -96,6 +97,7 @@ impl Output {
             Self::PrintedState => run_dir.printed_state(),
             Self::PulledState => run_dir.pulled_state(),
             Self::Secrets => run_dir.secrets().join(secret_files::FROM_AGENT),
+            Self::Upgrade => run_dir.upgrade_report(),
             Self::HookReports => run_dir.received_reports(),
         }
     }
@@ -170,7 +172,7 @@ impl Executed {
                     .outputs
                     .insert(Output::PrintedState, add(Outgoing::Bytes(state.into()), &run_dir.log(stage))?);
             }
-        } else if result.ended.failure().is_none() {
+        } else if result.ended.with_plan().is_some() {
             outputs = &[
                 Output::Plan,
                 Output::PlanJson,
@@ -187,7 +189,7 @@ impl Executed {
                     .insert(Output::Secrets, add(Outgoing::Bytes(json.into()), &run_dir.secrets())?);
             }
         }
-        for output in outputs {
+        for output in outputs.iter().chain((stage == Stage::Plan).then_some(&Output::Upgrade)) {
             let path = output.path(run_dir);
             if let Some(file) = open_optional(&path)? {
                 result.outputs.insert(*output, add(Outgoing::File(file), &path)?);

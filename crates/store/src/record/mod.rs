@@ -38,6 +38,7 @@ mod state_version;
 mod tag;
 mod token;
 mod tracked;
+mod upgrade_result;
 mod variable;
 mod vcs;
 mod waiver;
@@ -96,6 +97,7 @@ pub use state_version::{NewStateVersion, StateUpload, StateVersion};
 pub use tag::TagKind;
 pub use token::{Credential, HeldConfiguredToken, HeldToken, Revoked, Token, TokenSelection, TokenUse};
 pub use tracked::{Tracked, TrackedWrite};
+pub use upgrade_result::UpgradeResult;
 pub use variable::{
     AppliedSet, SALT, Variable, VariableCategory, VariableSet, VariableSetScope, VariableValue,
 };

@@ -49,6 +49,7 @@ pub(crate) async fn run_round_trips_with_options(store: Store) {
                 refresh_only: true,
                 target_addrs: vec!["module.a[\"x\"].terraform_data.b".into()],
                 replace_addrs: vec!["terraform_data.c".into(), "terraform_data.d".into()],
+                upgrade: None,
             },
             variables: vec![RunVariable { key: "password".into(), value: "\"hunter2\"".into() }],
         },
