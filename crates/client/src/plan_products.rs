@@ -25,10 +25,7 @@ struct Change {
 impl Client {
     /// Fetches what a run has installed for its provider upgrade. Returns `None` if it did not get that far.
     pub async fn upgrade_report(&self, run_id: &str) -> Result<Option<UpgradeReport>, ClientError> {
-        match self.get_optional_json(self.extension_url(["runs", run_id, "upgrade"]), &[]).await {
-            Err(ClientError::NotFound(_)) => Ok(None),
-            report => report,
-        }
+        self.get_optional_json(self.extension_url(["runs", run_id, "upgrade"]), &[]).await
     }
 
     /// Fetches the `resource` blocks that a plan has generated for imports, even if it then failed. Secrets are masked.

@@ -2,10 +2,9 @@
 
 use lifecycle::upgrade::UpgradeReport;
 
-use crate::jsonapi::{ApiError, Result};
+use crate::jsonapi::Result;
 use crate::operation::{AuthorizedRequest, OnRun, Plain};
 
-pub(super) async fn show(on: OnRun, _: AuthorizedRequest) -> Result<Plain<UpgradeReport>> {
-    let report = on.reader.api.engine().upgrade_report(&on.run).await?;
-    report.map(Plain).ok_or_else(|| ApiError::not_found(format_args!("provider upgrade of {}", on.run.id)))
+pub(super) async fn show(on: OnRun, _: AuthorizedRequest) -> Result<Option<Plain<UpgradeReport>>> {
+    Ok(on.reader.api.engine().upgrade_report(&on.run).await?.map(Plain))
 }
