@@ -178,7 +178,7 @@ async fn login_stores_token_until_logout() {
 fn terraform_subcommands_suggest_equivalents() {
     let home = tempfile::tempdir().unwrap();
     for (verb, command) in
-        [("plan", "signalbox run start WORKSPACE --plan-only"), ("approve", "signalbox run confirm RUN")]
+        [("apply", "signalbox run start WORKSPACE --follow"), ("approve", "signalbox run confirm RUN")]
     {
         let mut typed: Command = crate::support::command(home.path());
         let typed = typed.arg(verb).output().unwrap();

@@ -18,6 +18,8 @@ pub enum Exit {
     Errored,
     /// Invalid usage or configuration.
     Usage,
+    /// `plan --detailed-exitcode`: a plan has changes.
+    HasChanges,
     /// A followed run was discarded or canceled.
     Declined,
     /// A followed change has runs that wait for a user.
@@ -40,7 +42,7 @@ impl Exit {
         match self {
             Self::Success => 0,
             Self::Errored => 1,
-            Self::Usage | Self::Undefined => 2,
+            Self::Usage | Self::HasChanges | Self::Undefined => 2,
             Self::Declined | Self::Unfinished => 3,
             Self::Waiting => 4,
             Self::NotEvaluated => 9,

@@ -30,6 +30,7 @@ mod open;
 pub mod output;
 mod outputs;
 pub mod paint;
+mod plan;
 mod progress;
 mod pull_request;
 pub mod rejected_reload;
@@ -136,6 +137,10 @@ pub fn run(command: Command, global: &Global, output: Output) -> Result<ExitCode
             run_async(import::tfe(args, global, output)).map(Into::into)
         }
         Command::LoginConfig => run_async(login_config::run(global, output)).map(|()| Exit::Success.into()),
+        Command::Plan(args) => {
+            with_daemon(global, output, async |context| Box::pin(plan::run(&args, context)).await)
+                .map_err(|failure| plan::unambiguous(failure, &args))
+        }
         Command::Change(command) => {
             with_daemon(global, output, async |context| Box::pin(change::run(command, context)).await)
         }

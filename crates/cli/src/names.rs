@@ -130,7 +130,7 @@ async fn unfinished_since(
     let filter = RunFilter { workspace_id: Some(workspace.id.clone()), ..RunFilter::default() };
     let is_automatic = |run: &Run| {
         ["drift-check", "schedule"].contains(&run.signalbox.source.as_str())
-            || run.signalbox.commit.as_ref().is_some_and(|commit| commit.pull_request.is_some())
+            || run.signalbox.commit.as_ref().is_some_and(|commit| commit.is_unmerged())
     };
     let newest = context.client.runs(&filter, 1, RECENT_RUNS).await?.items;
     let mut newer = newest.iter().take_while(|run| run.id != current.id);

@@ -13,10 +13,11 @@ impl Run {
         if !self.is_final() {
             return Some("the run has not finished; wait for it, or cancel it".to_owned());
         }
-        let is_of_pull_request =
-            self.signalbox.commit.as_ref().is_some_and(|commit| commit.pull_request.is_some());
-        if is_of_pull_request && linked(&self.relationships.configuration_version).is_none() {
-            return Some("the run never fetched its commit; use `signalbox vcs plan`".to_owned());
+        if let Some(commit) = self.signalbox.commit.as_ref().filter(|commit| commit.is_unmerged())
+            && linked(&self.relationships.configuration_version).is_none()
+        {
+            let command = if commit.is_working_tree { "plan" } else { "vcs plan" };
+            return Some(format!("the run never fetched its commit; use `signalbox {command}`"));
         }
         let hidden = self.variables.iter().filter(|variable| variable.value.is_none());
         let missing: Vec<_> = hidden

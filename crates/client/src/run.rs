@@ -171,7 +171,7 @@ impl Run {
     /// The first line of the message, or who started a run without one. A pull request's plan says if it was not fully refreshed.
     pub fn title(&self) -> String {
         let title = lifecycle::wire::title(&self.message, self.initiator());
-        let is_proposed = self.signalbox.commit.as_ref().is_some_and(|commit| commit.pull_request.is_some());
+        let is_proposed = self.signalbox.commit.as_ref().is_some_and(|commit| commit.is_unmerged());
         match self.signalbox.refresh_used.and_then(Refresh::labels) {
             Some(labels) if is_proposed => format!("[{}] {title}", labels.tag),
             _ => title,

@@ -51,6 +51,14 @@ impl Mirror {
         Ok(found == b"commit\n")
     }
 
+    /// Those of the commits that the mirror has, in the same order.
+    pub async fn known_commits(&self, commits: &[String]) -> Result<Vec<String>, Error> {
+        let names: String = commits.iter().flat_map(|commit| [commit, "\n"]).collect();
+        let types = self.read(&["cat-file", "--batch-check=%(objecttype)"], names.as_bytes()).await?;
+        let found = commits.iter().zip(types.split(|byte| *byte == b'\n'));
+        Ok(found.filter(|(_, kind)| *kind == b"commit").map(|(commit, _)| commit.clone()).collect())
+    }
+
     /// Lists the files below a directory of a commit, each with its path in the directory and the hash of its content.
     pub async fn files(&self, commit: &str, directory: &str) -> Result<Vec<(String, String)>, Error> {
         let listed =

@@ -7,6 +7,7 @@
 //! - Every Git process has time and output limits, and is killed with its children when its future is dropped.
 
 mod cache;
+mod edits;
 mod fetch;
 mod git;
 mod history;
@@ -17,6 +18,7 @@ mod parse;
 mod trees;
 
 pub use cache::Wanted;
+pub use edits::{CommitScript, Edit, InvalidEdits, is_hash};
 pub use fetch::Access;
 pub use git::{Error, Mirror};
 pub use history::{LoggedCommit, MAX_LOGGED};

@@ -15,6 +15,8 @@ pub enum RunCause {
     Push,
     /// A pull request.
     PullRequest,
+    /// A user's `signalbox plan`, of edits that are not pushed.
+    WorkingTree,
     /// An apply in another workspace.
     Trigger,
     /// A schedule.
@@ -30,7 +32,7 @@ impl RunCause {
     pub const fn is_ordered(self) -> bool {
         match self {
             Self::Command | Self::Push | Self::Trigger | Self::Schedule => true,
-            Self::User | Self::PullRequest | Self::DriftCheck | Self::Undo => false,
+            Self::User | Self::PullRequest | Self::WorkingTree | Self::DriftCheck | Self::Undo => false,
         }
     }
 
@@ -38,7 +40,9 @@ impl RunCause {
     pub const fn is_indirect(self) -> bool {
         match self {
             Self::Trigger | Self::Schedule | Self::DriftCheck => true,
-            Self::User | Self::Command | Self::Push | Self::PullRequest | Self::Undo => false,
+            Self::User | Self::Command | Self::Push | Self::PullRequest | Self::WorkingTree | Self::Undo => {
+                false
+            }
         }
     }
 
@@ -46,7 +50,12 @@ impl RunCause {
     pub const fn is_automatic(self) -> bool {
         match self {
             Self::Push | Self::Trigger | Self::Schedule => true,
-            Self::User | Self::Command | Self::PullRequest | Self::DriftCheck | Self::Undo => false,
+            Self::User
+            | Self::Command
+            | Self::PullRequest
+            | Self::WorkingTree
+            | Self::DriftCheck
+            | Self::Undo => false,
         }
     }
 
@@ -59,6 +68,7 @@ impl RunCause {
             | Self::Command
             | Self::Push
             | Self::PullRequest
+            | Self::WorkingTree
             | Self::Trigger
             | Self::Schedule
             | Self::Undo => false,
@@ -69,7 +79,7 @@ impl RunCause {
     pub const fn may_name_workspace(self) -> bool {
         match self {
             Self::User | Self::Command | Self::Push | Self::Trigger | Self::Schedule => true,
-            Self::PullRequest | Self::DriftCheck | Self::Undo => false,
+            Self::PullRequest | Self::WorkingTree | Self::DriftCheck | Self::Undo => false,
         }
     }
 }

@@ -69,6 +69,8 @@ impl fmt::Display for MigrationAdvice {
         let push = |f: &mut fmt::Formatter<'_>, file: &str| write!(f, "`signalbox state push {w} {file}`");
         let pull = format!("`terraform state pull > {w}.tfstate`");
         let file = format!("{w}.tfstate");
+        let keep = "to try your edits, keep the backend block and run `signalbox plan`, which needs no `cloud` block; \
+                    to move the state into Signalbox";
         match &self.existing {
             ExistingState::Terragrunt => f.write_str(
                 "the directory is a Terragrunt unit: without its backend and inputs, a run would create everything again; \
@@ -98,7 +100,7 @@ impl fmt::Display for MigrationAdvice {
                 write!(
                     f,
                     "the workspace has no state, and the directory was initialized with the backend \"{}\", which \
-                     the configuration does not name: a run would create everything again; in a directory that is \
+                     the configuration does not name: a run would create everything again; {keep}, in a directory that is \
                      initialized with it, {pull}, then upload it with ",
                     escaped(backend)
                 )?;
@@ -108,8 +110,8 @@ impl fmt::Display for MigrationAdvice {
                 write!(
                     f,
                     "the backend \"{}\" has stored the state of this workspace until now, and the configuration no \
-                     longer names it: a run would create everything again; in a directory that is initialized with \
-                     it, {pull}, then upload it with ",
+                     longer names it: a run would create everything again; {keep}, in a directory that is initialized \
+                     with it, {pull}, then upload it with ",
                     escaped(backend)
                 )?;
                 push(f, &file)?;
@@ -299,6 +301,7 @@ mod tests {
             ),
             (ExistingState::Remote { of: "the cloud block" }, format!("{push}net.tfstate`")),
             (ExistingState::Initialised { backend: "s3".into() }, format!("{push}net.tfstate`")),
+            (ExistingState::Backend { backend: "s3".into(), now: by("") }, "`signalbox plan`".to_owned()),
             (ExistingState::Backend { backend: "s3".into(), now: by("") }, format!("{push}net.tfstate`")),
             (
                 ExistingState::Backend { backend: "s3".into(), now: by("gcs") },

@@ -35,6 +35,7 @@ mod pull_requests;
 mod pushes;
 mod records;
 pub mod releases;
+pub mod review_news;
 pub mod reviews;
 pub mod stacks;
 pub mod statuses;
@@ -52,5 +53,5 @@ pub use records::{
     Closed, Entry, Failure, Flagged, Followed, Forecast, Hold, Listed, Merge, PreviousHead, Progress,
     Provisional, PullRequest, Pushed, Retried, Start,
 };
-pub use trust::Provenance;
+pub use trust::{Provenance, needs_no_approval};
 pub use wait::{Decision, Wait};

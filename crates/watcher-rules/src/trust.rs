@@ -47,6 +47,15 @@ impl<'a> Provenance<'a> {
     }
 }
 
+/// Whether a run's code needs no approval under the workspace's current `pull_requests` block. An approval exposes one workspace,
+/// not the organization's other code. A working tree is that of a user who may plan, so it is trusted like a branch.
+pub fn needs_no_approval(commit: &store::PinnedCommit, config: Option<&PullRequestConfig>) -> bool {
+    let is_trusted = |(origin, config): (Provenance<'_>, _)| origin.hold(config, false).is_none();
+    !commit.is_unmerged()
+        || commit.is_working_tree()
+        || Provenance::of(commit).zip(config).is_some_and(is_trusted)
+}
+
 impl PullRequest {
     /// Returns the origin of the head commit.
     pub fn provenance(&self) -> Provenance<'_> {

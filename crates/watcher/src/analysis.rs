@@ -3,12 +3,13 @@
 use watcher_rules::discovery::Proposal;
 use watcher_rules::{Analysis, Impact, Merge, Observed, PullRequest};
 
-use crate::discover;
+use crate::discover::{self, Candidate};
 use crate::kept_plans::{holds_for_any_commit, previous_head};
 use crate::pull_requests::PullRequests;
 use crate::stamps::Stamps;
 use crate::trees::Trees;
-use crate::triggers::{Diffs, MOVED};
+use crate::triggers::Diffs;
+use crate::unmerged::Merged;
 use engine::repositories::{Error, OnPush, Watch};
 
 impl PullRequests<'_> {
@@ -54,7 +55,9 @@ impl PullRequests<'_> {
         if analysis.merge == Merge::Conflict {
             analysis.roots.workspaces.clone_from(&record.roots.workspaces);
         } else {
-            let proposed = discover::propose(self.context, self.repository, record, (base, &to), &mut trees);
+            let candidate = Candidate { branch: &record.base, provenance: Some(record.provenance()) };
+            let proposed =
+                discover::propose(self.context, self.repository, candidate, (base, &to), &mut trees);
             let Some(roots) = Box::pin(proposed).await? else { return Ok(unknown()) };
             analysis.roots = roots;
             let mut added = analysis
@@ -70,30 +73,10 @@ impl PullRequests<'_> {
         let previous = previous_head(self.repository, record).await;
         for watch in watches {
             let proposal = analysis.roots.workspaces.get(&watch.name);
-            let is_absent = watch.is_proposed() || self.repository.retired.contains_key(&watch.workspace);
-            if proposal == Some(&Proposal::Dropped) || is_absent && !analysis.roots.has_root(&watch.name) {
-                continue;
-            }
-            let has_moved = |root: &config::Root| {
-                watch.root.as_ref().is_some_and(|own| own.directory != root.id.directory)
-            };
-            let moved = proposal.and_then(Proposal::root).map(|root| with_root(watch, root));
-            let watch = moved.as_ref().unwrap_or(watch);
-            match (proposal, diffs.impact(watch, from.as_deref(), &to).await?) {
-                (Some(Proposal::Deleted), _) => {
-                    drop(analysis.affected.insert(watch.workspace, "its root module is deleted".to_owned()))
-                }
-                (Some(Proposal::Added(_)), Impact::Unaffected(_)) => {
-                    drop(analysis.affected.insert(watch.workspace, "its root module is new".to_owned()))
-                }
-                (Some(Proposal::Changed(root)), Impact::Unaffected(_)) if has_moved(root) => {
-                    drop(analysis.affected.insert(watch.workspace, MOVED.to_owned()))
-                }
-                (_, Impact::Affected(reason)) if !diffs.excludes(watch, &to, "plan").await? => {
-                    drop(analysis.affected.insert(watch.workspace, reason))
-                }
-                _ => {}
-            }
+            let Some(merged) = Merged::of(self.repository, watch, proposal) else { continue };
+            let reason = merged.reason_to_plan(&mut diffs, from.as_deref(), &to).await?;
+            analysis.affected.extend(reason.map(|reason| (watch.workspace, reason)));
+            let watch = &*merged.watch;
             let entry = record.plans.get(&watch.workspace).filter(|entry| entry.progress.run().is_some());
             let planned = entry.map(|entry| entry.commit.as_deref().unwrap_or(&record.head));
             if planned.is_some_and(|planned| planned != to)
@@ -128,14 +111,4 @@ impl PullRequests<'_> {
         }
         Ok(analysis)
     }
-}
-
-/// How a workspace would follow its repository with this root.
-fn with_root(watch: &Watch, root: &config::Root) -> Watch {
-    let mut watch = watch.clone();
-    if let Some(own) = &mut watch.root {
-        own.directory.clone_from(&root.id.directory);
-        own.files.extend(root.var_files.iter().chain(&root.backend_config_files).cloned());
-    }
-    watch
 }

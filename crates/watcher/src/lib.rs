@@ -56,6 +56,8 @@ mod sweep;
 mod trees;
 mod triggers;
 mod unapplied;
+mod unmerged;
+mod working_tree;
 
 use engine::{Engine, StartError, WatcherPort};
 use ractor::Actor as _;
@@ -64,12 +66,14 @@ pub use branches::BranchStatus;
 pub use check::{ConnectionCheck, check_repositories};
 pub use discover::{BlockStatus, Preview, preview_checkout};
 pub use explain::{Explanation, PullRequestStatus};
+pub use git_mirror::Edit;
 pub use lookup::{FoundPullRequest, KeptPlans};
 pub use modules::RegistryModule;
 pub use records::Assessment;
 pub use requests::Synced;
 pub use unapplied::Unapplied;
 pub use watcher_rules::PlanRequest;
+pub use working_tree::{Preflight, PreflightRun, Selection, Skipped, WorkingTree};
 
 use crate::supervisor::Supervisor;
 

@@ -8,7 +8,6 @@ use config::ModuleConfig;
 use futures::future::BoxFuture;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{ModuleVersionId, OrganizationId};
-use watcher_rules::Provenance;
 use watcher_rules::releases::Release;
 
 use crate::Watcher;
@@ -76,13 +75,11 @@ impl Watcher {
         })
     }
 
-    /// Whether a run's code needs no approval. An approval exposes one workspace, not the organization's other code.
+    /// Whether a run's code needs no approval.
     async fn is_trusted(&self, registry: &Registry, run: ActingRun<'_>) -> Result<bool, store::Error> {
         let commit = self.context.store().run(run.run).await?.options.commit;
-        let Some(commit) = commit.filter(|commit| commit.pull_request().is_some()) else { return Ok(true) };
         let settings = registry.watch_of(run.workspace).and_then(|(_, watch)| watch.pull_requests.as_ref());
-        let origin = Provenance::of(&commit).zip(settings);
-        Ok(origin.is_some_and(|(origin, settings)| origin.hold(settings, false).is_none()))
+        Ok(commit.is_none_or(|commit| watcher_rules::needs_no_approval(&commit, settings)))
     }
 }
 

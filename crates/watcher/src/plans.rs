@@ -1,18 +1,19 @@
 //! Queues and cancels the runs that a pull request's record calls for.
 
 use authz::Principal;
+use config::PullRequestConfig;
 use futures::StreamExt as _;
 use lifecycle::access::DAEMON;
 use lifecycle::id::WorkspaceId;
-use lifecycle::{PlanOptions, Priority, RunCause};
+use lifecycle::{Priority, RunCause};
 use store::{Cause, PlannedMerge, Run, RunOptions};
 use vcs_types::{GitName, Tip};
-use watcher_rules::discovery::Proposal;
 use watcher_rules::{Entry, Followed, Hold, Merge, Progress, PullRequest};
 
 use crate::order::QUEUED_AT_ONCE;
 use crate::pull_requests::PullRequests;
 use crate::records::SOURCE;
+use crate::unmerged::Unmerged;
 use engine::Submission;
 use engine::{Refusal, RunRequest};
 
@@ -90,48 +91,28 @@ impl PullRequests<'_> {
         &self,
         record: &PullRequest,
         id: WorkspaceId,
-        mut merge: PlannedMerge,
+        merge: PlannedMerge,
         submission: Submission<'_>,
     ) -> Result<Run, Refusal> {
         let workspace = self.context.store().workspace(id).await?;
-        let proposal = record.roots.workspaces.get(&workspace.name);
-        let mut settings = self.context.settings().for_pull_request(&workspace, proposal).await?;
-        let destroy = proposal == Some(&Proposal::Deleted);
-        let configuration_version = if destroy {
-            self.context.settings().applied_configuration(&workspace, &settings).await?
-        } else {
-            None
+        let is_approved = merge.is_approved;
+        let admit = |config: Option<&PullRequestConfig>| {
+            let config = config.filter(|config| record.provenance().hold(config, is_approved).is_none());
+            let refresh = config.map(|config| record.refresh(id, config.refresh));
+            refresh.ok_or_else(|| {
+                Refusal::Conflict("the workspace no longer plans this pull request".to_owned())
+            })
         };
-        if destroy && configuration_version.is_none() {
-            merge.commit.clone_from(&merge.base);
-        }
-        // A reload may have added credentials together with their restrictions, so these must be at least as new.
-        let registry = self.context.repositories().registry().await?;
-        let planning = registry
-            .repositories
-            .get(&self.repository.key)
-            .and_then(|repository| repository.planning_workspace(id));
-        let (watch, config) = planning
-            .filter(|(_, config)| record.provenance().hold(config, merge.is_approved).is_none())
-            .ok_or_else(|| Refusal::Conflict("the workspace no longer plans this pull request".to_owned()))?;
-        engine::restrict_for_pull_request(&mut settings, config);
-        let tip = Tip { name: GitName::Branch(record.head_branch.clone()), sha: record.head.clone() };
-        let mut commit =
-            self.repository.pinned(watch, tip, Cause::PullRequest(record.link.clone()), Some(&merge.base));
-        commit.merge = Some(merge);
-        let refresh = record.refresh(id, config.refresh);
+        let code = Unmerged {
+            repository: self.repository,
+            head: Tip { name: GitName::Branch(record.head_branch.clone()), sha: record.head.clone() },
+            cause: Cause::PullRequest(record.link.clone()),
+            merge,
+            proposal: record.roots.workspaces.get(&workspace.name),
+        };
         let message = format!("Pull request #{}: {}", record.link.number, record.link.title);
-        let change = Some(record.change());
-        let plan = PlanOptions { refresh, ..PlanOptions::default() };
-        let options = RunOptions { message, plan, commit: Some(commit), change, ..RunOptions::default() };
-        let request = RunRequest {
-            options,
-            source: SOURCE.to_owned(),
-            plan_only: true,
-            destroy,
-            configuration_version,
-            ..RunRequest::default()
-        };
-        self.context.queue_with(&workspace, settings, submission, &request).await
+        let options = RunOptions { message, change: Some(record.change()), ..RunOptions::default() };
+        let request = RunRequest { options, source: SOURCE.to_owned(), ..RunRequest::default() };
+        code.queue(self.context, &workspace, submission, request, admit).await
     }
 }

@@ -21,6 +21,8 @@ pub enum ChangeCause {
     Push,
     /// One commit of a pull request.
     PullRequest,
+    /// The edits in a user's working tree, which are only planned.
+    WorkingTree,
     /// A user's command.
     Command,
     /// An apply in a workspace that the caller cannot see.
@@ -77,6 +79,7 @@ impl ChangeSummary {
             _ if !self.is_change() => "across changes".to_owned(),
             (_, Some(link)) => format!("pull request #{} at {commit:.10}", link.number),
             (ChangeCause::Push, _) => format!("push {commit:.10}").trim_end().to_owned(),
+            (ChangeCause::WorkingTree, _) => format!("working tree of {}", self.created_by),
             (ChangeCause::Command, _) => format!("command by {}", self.created_by),
             _ => "run trigger".to_owned(),
         }

@@ -79,6 +79,7 @@ mod token;
 mod user;
 mod variable;
 mod vcs;
+mod working_tree;
 mod workspace;
 mod workspace_drift;
 mod workspace_status;
@@ -219,6 +220,10 @@ pub use vcs::{
     CommitSubject, Interruption, PullRequest, PullRequestChanges, PullRequestPlan, PullRequestPlanRequest,
     PullRequestState, RepositoryChoices, ReviewedPlan, RunCommit, SyncedRepository, TriggerPath,
     UnappliedCommits, VcsConnection, VcsExplanation, VcsRepoSettings,
+};
+pub use working_tree::{
+    CommitQuery, EditedFile, FileContent, FileMode, KnownCommits, PlanError, QueuedPlan, QueuedPlans,
+    SkippedWorkspace, WorkingTreePlan,
 };
 pub use workspace::{
     CommandSettings, SettingOverwrites, Workspace, WorkspaceActions, WorkspaceAttributes, WorkspaceCounts,

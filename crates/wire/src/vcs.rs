@@ -67,11 +67,21 @@ pub struct RunCommit {
     pub url: Option<String>,
     /// The pull request, if this commit is its head.
     pub pull_request: Option<PullRequest>,
+    /// Whether it has the edits in a user's working tree, so that the repository lacks it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_working_tree: bool,
     /// The commit of the target branch that the pull request was merged with for this plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub merged_with: Option<String>,
     /// How the plan compares with the plan of the pull request that the commit merged.
     pub reviewed: Option<ReviewedPlan>,
+}
+
+impl RunCommit {
+    /// Whether its code is only proposed, by a pull request or a working tree.
+    pub const fn is_unmerged(&self) -> bool {
+        self.pull_request.is_some() || self.is_working_tree
+    }
 }
 
 /// A pull request.

@@ -16,6 +16,7 @@ pub(crate) fn of_run(run: &Run) -> Option<Box<RunCommit>> {
         reference: commit.reference.as_str().to_owned(),
         url: commit.links.as_ref().map(|links| links.commit_url.clone()),
         pull_request: commit.pull_request().map(pull_request),
+        is_working_tree: commit.is_working_tree(),
         merged_with: commit.merge.as_ref().map(|merge| merge.base.clone()),
         reviewed: reviewed.map(|reviewed| ReviewedPlan {
             pull_request: pull_request(&reviewed.pull_request),

@@ -188,8 +188,8 @@ fn trigger_reason(run: &Run) -> &'static str {
     match commit {
         _ if run.options.triggered_by.is_some() => "run_trigger",
         Some(commit) if commit.reference.tag().is_some() => "git_tag",
-        Some(_) => "matched",
-        None => "manual",
+        Some(commit) if !commit.is_working_tree() => "matched",
+        Some(_) | None => "manual",
     }
 }
 

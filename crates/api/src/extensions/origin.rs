@@ -110,6 +110,7 @@ fn cause(run: &Run, upstream: Option<&str>) -> String {
             Some(link) => format!("Pull request #{}", link.number),
             None => "Pull request".to_owned(),
         },
+        RunCause::WorkingTree => format!("Working tree of {}", run.created_by),
         RunCause::Trigger => format!("Apply in {}", upstream.unwrap_or("another workspace")),
         RunCause::Schedule => "Schedule".to_owned(),
         RunCause::DriftCheck => "Drift check".to_owned(),

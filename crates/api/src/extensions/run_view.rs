@@ -91,7 +91,11 @@ fn succession(run: &Run, later: &Run) -> Option<Succession> {
 
 fn does_same_work(run: &Run, later: &Run) -> bool {
     let pull_request = |run: &Run| Some(run.options.commit.as_ref()?.pull_request()?.number);
+    let working_tree = |run: &Run| {
+        run.options.commit.as_ref().filter(|commit| commit.is_working_tree()).map(|_| run.created_by.clone())
+    };
     later.operation() == run.operation()
         && later.facts.cause.is_automatic() == run.facts.cause.is_automatic()
         && pull_request(later) == pull_request(run)
+        && working_tree(later) == working_tree(run)
 }

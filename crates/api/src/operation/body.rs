@@ -26,8 +26,14 @@ const LIMIT: u64 = 1024 * 1024;
 /// The maximum size of a body with inline base64 state, enough for a 48 MiB state. Larger states use an upload URL.
 const STATE_LIMIT: u64 = 64 * 1024 * 1024;
 
-/// The maximum size of a run task's callback, whose outcomes can be whole reports.
-const CALLBACK_LIMIT: u64 = 6 * 1024 * 1024;
+/// The maximum size of a run task's callback, whose outcomes can be whole reports. One of unknown length must fit the budget.
+const CALLBACK_LIMIT: u64 = 3 * 1024 * 1024;
+
+/// The maximum size of a working tree's edits in base64, with their paths.
+const EDITS_LIMIT: u64 = 12 * 1024 * 1024;
+
+/// Edits are mostly long strings, of which there are this many copies at most.
+const EDITS_MEMORY_FACTOR: u64 = 5;
 
 /// JSON bodies up to this size do not count against the [`budget`](crate::budget).
 const MAX_UNBUDGETED_BYTES: u64 = 16 * 1024;
@@ -105,13 +111,22 @@ struct Received {
 }
 
 async fn receive_json(api: &ApiState, request: Request, limit: u64) -> Result<Received> {
+    receive_scaled(api, request, limit, MEMORY_FACTOR).await
+}
+
+async fn receive_scaled(
+    api: &ApiState,
+    request: Request,
+    limit: u64,
+    memory_factor: u64,
+) -> Result<Received> {
     let (head, body) = request.into_parts();
     let announced = head.headers.get(header::CONTENT_LENGTH);
     let announced = announced.and_then(|length| length.to_str().ok()?.parse::<u64>().ok());
     // Reserve memory before reading, so that no request waits for budget while holding a partial body.
     let share = match announced {
         Some(length) if length <= MAX_UNBUDGETED_BYTES => None,
-        length => Some(api.budget().take(MEMORY_FACTOR * length.unwrap_or(limit).min(limit)).await?),
+        length => Some(api.budget().take(memory_factor * length.unwrap_or(limit).min(limit)).await?),
     };
     let limits = Limits { size: limit, time: READ_TIMEOUT };
     let bytes = spool::receive(&head.headers, body, limits, Vec::new()).await?;
@@ -189,6 +204,29 @@ impl Body for CallbackBody {
     async fn read(api: &ApiState, request: Request) -> Result<(Self, Outline)> {
         let Received { bytes, outline, _share } = receive_json(api, request, CALLBACK_LIMIT).await?;
         Ok((Self(JsonBody::parse(&bytes)?), outline))
+    }
+}
+
+/// The edits in a working tree.
+pub(crate) struct WorkingTreeBody(pub(crate) wire::WorkingTreePlan);
+
+impl Body for WorkingTreeBody {
+    fn info() -> Option<BodyInfo> {
+        Some(BodyInfo {
+            required: true,
+            schema: Some(SchemaGenerator::subschema_for::<wire::WorkingTreePlan>),
+        })
+    }
+
+    async fn read(api: &ApiState, request: Request) -> Result<(Self, Outline)> {
+        let Received { bytes, outline, _share: share } =
+            receive_scaled(api, request, EDITS_LIMIT, EDITS_MEMORY_FACTOR).await?;
+        let edits = wire::read(&required(&bytes)?)?;
+        // The handler has the decoded files, their commit, and its copy for the store.
+        if let Some(share) = share {
+            share.hold(3 * bytes.len() as u64);
+        }
+        Ok((Self(edits), outline))
     }
 }
 
@@ -285,6 +323,7 @@ impl JsonBody for wire::NewConfirmation {
 trait PlainBody: serde::de::DeserializeOwned + JsonSchema + Send + 'static {}
 
 impl PlainBody for wire::PullRequestPlanRequest {}
+impl PlainBody for wire::CommitQuery {}
 impl PlainBody for wire::ChangeDecision {}
 impl PlainBody for wire::UndoRequest {}
 impl PlainBody for wire::StateEdit {}

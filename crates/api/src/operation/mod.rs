@@ -32,7 +32,7 @@ pub use audit::Audit;
 use audit::Auditor;
 pub(crate) use audit::NO_STATE_VALUES;
 pub use body::BodyInfo;
-pub(crate) use body::{Body, CallbackBody, StateBody, Upload};
+pub(crate) use body::{Body, CallbackBody, StateBody, Upload, WorkingTreeBody};
 pub(crate) use outline::Outline;
 pub use permission::Permission;
 pub(crate) use permission::{

@@ -8,6 +8,8 @@ pub(crate) mod freeze;
 pub(crate) mod import;
 pub(crate) mod manage;
 pub(crate) mod module;
+pub(crate) mod plan;
+pub(crate) mod rehearsal;
 mod run;
 pub(crate) mod sentinel;
 pub(crate) mod state_filter;
@@ -159,6 +161,11 @@ pub enum Command {
     /// Grant and revoke team access to API-managed workspaces
     #[command(subcommand)]
     TeamAccess(manage::TeamAccessCommand),
+    /// Plan the edits in your working tree, without pushing them
+    ///
+    /// Sends the files that differ from a commit that the daemon has, except those that git ignores. Each workspace that uses them
+    /// plans them like a pull request, and nothing of it can be applied. Ctrl-C cancels the plans. The exit status is 1 if a plan failed.
+    Plan(plan::PlanArgs),
     /// Start, review, confirm and cancel runs
     #[command(subcommand)]
     Run(RunCommand),

@@ -9,6 +9,7 @@ mod wake;
 
 use client::Decision;
 use lifecycle::id::{ChangeId, RunId};
+use wire::{ChangeCause, ChangeList, ChangeSummary};
 
 use crate::args::change::{ChangeArg, ChangeCommand};
 use crate::context::Context;
@@ -182,6 +183,18 @@ async fn resolve(argument: &ChangeArg, context: &Context) -> Result<String, Fail
     id_of(&argument.change, context).await
 }
 
+/// The newest change, apart from the plans of working trees, which concern only their users.
+async fn latest(context: &Context) -> Result<Option<ChangeSummary>, Failure> {
+    for (page, size) in std::iter::once((1, 1)).chain((1..).map(|page| (page, 100))) {
+        let ChangeList { changes, has_more } = context.client.list_changes(page, size).await?;
+        let found = changes.into_iter().find(|change| change.cause != ChangeCause::WorkingTree);
+        if found.is_some() || !has_more {
+            return Ok(found);
+        }
+    }
+    Ok(None)
+}
+
 /// Resolves what a user calls a change to what the API calls it.
 pub(crate) async fn id_of(name: &str, context: &Context) -> Result<String, Failure> {
     let is_run_list = name.split(',').all(|id| id.parse::<RunId>().is_ok());
@@ -192,7 +205,10 @@ pub(crate) async fn id_of(name: &str, context: &Context) -> Result<String, Failu
         return Ok(named.resolve(context).await?.id);
     }
     let is_latest = name == LATEST;
-    let mut found = context.client.list_changes(1, if is_latest { 1 } else { 100 }).await?.changes;
+    let mut found = match is_latest {
+        true => Vec::from_iter(latest(context).await?),
+        false => context.client.list_changes(1, 100).await?.changes,
+    };
     let is_commit = |sha: &String| name.len() >= SHORT_COMMIT && sha.starts_with(name);
     found.retain(|change| {
         is_latest || change.id.starts_with(name) || change.commit.as_ref().is_some_and(is_commit)

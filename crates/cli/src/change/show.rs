@@ -2,7 +2,7 @@
 
 use client::PlanFingerprint;
 use jiff::Timestamp;
-use wire::{ChangeReview, ChangeRun, ChangeSummary, Offer, Turn};
+use wire::{ChangeCause, ChangeReview, ChangeRun, ChangeSummary, Offer, Turn};
 
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
@@ -46,7 +46,7 @@ pub async fn fetch(id: &str, view: &View, context: &Context) -> Result<ChangeRev
     Ok(context.client.change_with_edits(id, &view.filter, context.output.json).await?)
 }
 
-pub(super) fn print(
+pub(crate) fn print(
     change: &ChangeReview,
     view: &View,
     is_followed: bool,
@@ -93,7 +93,7 @@ pub(super) fn print(
     if change.summary.id == DRIFTED {
         output.note("\nplan a correction with: signalbox run start drifted");
     }
-    if can_retry {
+    if can_retry && change.summary.cause != ChangeCause::WorkingTree {
         output.note(&format!(
             "push a fix, or try again with: signalbox change retry {}",
             line(&change.summary.id)

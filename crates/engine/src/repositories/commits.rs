@@ -32,11 +32,11 @@ impl Repository {
         since: Option<&str>,
     ) -> Box<PinnedCommit> {
         let default_branch = self.live.refs().and_then(|refs| refs.default_branch.clone());
+        let link = self.remote.link.as_ref().filter(|_| !matches!(cause, Cause::WorkingTree { .. }));
         Box::new(PinnedCommit {
-            links: self.remote.link.as_ref().map(|link| link.pages(&tip.sha, since)),
-            on_default_branch: default_branch.map(|default| {
-                tip.name.branch() == Some(&default) && !matches!(cause, Cause::PullRequest(_))
-            }),
+            links: link.map(|link| link.pages(&tip.sha, since)),
+            on_default_branch: default_branch
+                .map(|default| tip.name.branch() == Some(&default) && !cause.is_unmerged()),
             sha: tip.sha,
             reference: tip.name,
             repository: self.key.clone(),

@@ -1,7 +1,8 @@
-//! Merges pull requests in a repository's mirror.
+//! Merges pull requests and working trees in a repository's mirror.
 
+use git_mirror::CommitScript;
 use lifecycle::StageError;
-use store::PinnedCommit;
+use store::{Cause, Digest, PinnedCommit};
 
 use super::error::Error;
 use super::state::Repositories;
@@ -32,23 +33,49 @@ impl Repositories {
         Ok(live.mirror.merge(base, head).await?)
     }
 
-    /// The commit that a run checks out. A merge result is computed again if the mirror has lost it, as after a failover.
+    /// The commit that a run checks out. Unmerged code is built again if the mirror has lost it, as after a failover.
     pub(crate) async fn commit_to_plan(&self, pinned: &PinnedCommit) -> Result<String, StageError> {
-        let merge = pinned.merge.as_ref().filter(|merge| merge.commit != pinned.sha);
-        let Some((merge, link)) = merge.zip(pinned.pull_request()) else { return Ok(pinned.sha.clone()) };
+        // A run can fetch the head of a pull request from the forge.
+        let merge =
+            pinned.merge.as_ref().filter(|merge| merge.commit != pinned.sha || pinned.is_working_tree());
+        let Some(merge) = merge else { return Ok(pinned.sha.clone()) };
         let registry = self.registry().await?;
-        let repository = registry.repositories.get(&pinned.repository).filter(|one| one.forge.is_some());
-        let repository = repository.ok_or_else(|| {
-            StageError::Permanent("the pull request's repository is no longer watched".to_owned())
-        })?;
+        let repository = registry.repositories.get(&pinned.repository);
+        let repository = repository
+            .filter(|one| one.forge.is_some() || pinned.is_working_tree())
+            .ok_or_else(|| StageError::Permanent("the run's repository is no longer watched".to_owned()))?;
         if repository.live.mirror.has_commit(&merge.commit).await.unwrap_or(false) {
             return Ok(merge.commit.clone());
         }
-        Box::pin(self.merge(repository, link.number, &merge.base, &pinned.sha))
-            .await
-            .map_err(|error| StageError::Transient(format!("cannot merge the pull request: {error}")))?
+        let merged = match &pinned.cause {
+            Cause::PullRequest(link) => {
+                Box::pin(self.merge(repository, link.number, &merge.base, &pinned.sha)).await
+            }
+            Cause::WorkingTree { edits } => Box::pin(self.merge_edits(repository, &merge.base, *edits)).await,
+            Cause::Request | Cause::Push { .. } => return Ok(pinned.sha.clone()),
+        };
+        merged
+            .map_err(|error| StageError::Transient(format!("cannot merge the run's code: {error}")))?
             .ok_or_else(|| {
-                StageError::Permanent("the pull request conflicts with its target branch".to_owned())
+                StageError::Permanent("the run's code conflicts with its target branch".to_owned())
             })
+    }
+
+    async fn merge_edits(
+        &self,
+        repository: &Repository,
+        base: &str,
+        edits: Digest,
+    ) -> Result<Option<String>, Error> {
+        let script = CommitScript::from_stored(self.store.blobs().read(edits).await?);
+        // A mirror that has lost the edits may lack their parents too.
+        repository
+            .live
+            .fetches
+            .complete(self.config().server.fetch_time_limit)
+            .await
+            .map_err(Error::Other)?;
+        let head = repository.live.mirror.import(&script).await?;
+        Ok(repository.live.mirror.merge(base, &head).await?)
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use change_impact::Tree;
 use forge_client::{Comment, Forge, PullRequest, Status, Writing};
-use git_mirror::{Access, Mirror};
+use git_mirror::{Access, CommitScript, Mirror};
 use jiff::Timestamp;
 use vcs_types::{Connection, Pipeline, Refs, Secret};
 use webhooks::EgressPolicy;
@@ -60,6 +60,10 @@ pub trait Git: Send + Sync {
     async fn compact(&self) -> Result<(), git_mirror::Error>;
     /// See [`Mirror::has_commit`].
     async fn has_commit(&self, commit: &str) -> Result<bool, git_mirror::Error>;
+    /// See [`Mirror::known_commits`].
+    async fn known_commits(&self, commits: &[String]) -> Result<Vec<String>, git_mirror::Error>;
+    /// See [`Mirror::import`].
+    async fn import(&self, script: &CommitScript) -> Result<String, git_mirror::Error>;
     /// See [`Mirror::has_submodules`].
     async fn has_submodules(&self, _revision: &str) -> Result<bool, git_mirror::Error> {
         Ok(false)
@@ -143,6 +147,14 @@ impl Git for Mirror {
 
     async fn has_commit(&self, commit: &str) -> Result<bool, git_mirror::Error> {
         Self::has_commit(self, commit).await
+    }
+
+    async fn known_commits(&self, commits: &[String]) -> Result<Vec<String>, git_mirror::Error> {
+        Self::known_commits(self, commits).await
+    }
+
+    async fn import(&self, script: &CommitScript) -> Result<String, git_mirror::Error> {
+        Self::import(self, script).await
     }
 
     async fn has_submodules(&self, revision: &str) -> Result<bool, git_mirror::Error> {

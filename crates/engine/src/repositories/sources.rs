@@ -106,9 +106,9 @@ async fn unwatched(
     }))
 }
 
-/// A pull request must not choose which private repositories its plan reads, so only its target branch's submodules count.
+/// Unmerged code must not choose which private repositories its plan reads, so only its target branch's submodules count.
 async fn has_trusted_submodules(mirror: &dyn Git, revision: &str, pinned: Option<&PinnedCommit>) -> bool {
-    let Some(proposed) = pinned.filter(|commit| commit.pull_request().is_some()) else {
+    let Some(proposed) = pinned.filter(|commit| commit.is_unmerged()) else {
         // A revision that the mirror lacks may have submodules too.
         return mirror.has_submodules(revision).await.unwrap_or(true);
     };

@@ -208,6 +208,11 @@ pub struct Watch {
 }
 
 impl Watch {
+    /// The rules for its plans of unmerged code. Without a `pull_requests` block, these are the defaults of one.
+    pub fn rules_for_unmerged(&self) -> PullRequestConfig {
+        self.pull_requests.clone().unwrap_or_default()
+    }
+
     /// Whether only pull requests have its directory.
     pub fn is_proposed(&self) -> bool {
         self.discovery.as_ref().is_some_and(|discovery| discovery.is_proposed)

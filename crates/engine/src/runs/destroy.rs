@@ -26,6 +26,15 @@ impl Context {
         request: &RunRequest,
     ) -> Result<Prepared, Refusal> {
         let (settings, mut request) = self.settings.prepare_destroy(workspace, request).await?;
+        // These settings are not restricted.
+        if let Some(id) = request.configuration_version
+            && let Some(commit) = self.store.configuration_version(id).await?.commit
+            && commit.pinned.is_some_and(|pinned| pinned.is_unmerged())
+        {
+            return Err(Refusal::Conflict(
+                "this configuration was never merged, so it cannot destroy a removed workspace; name no configuration version".to_owned(),
+            ));
+        }
         self.join_deletion(workspace, &mut submission, &mut request).await?;
         self.prepare(workspace, settings, submission, &request).await
     }

@@ -177,6 +177,8 @@ impl Draft<'_> {
     async fn inherit(&mut self, mut commit: Box<PinnedCommit>, original: RunId) -> Result<(), Refusal> {
         if let Some(link) = commit.pull_request() {
             self.retry_pull_request(&commit, link, original).await?;
+        } else if commit.is_unmerged() {
+            self.retry_working_tree(&commit)?;
         } else {
             let current = self.cursor().await?.and_then(|cursor| cursor.revision());
             let own = commit.revision.as_ref().map_or(&commit.sha, |revision| &revision.sha);
@@ -258,6 +260,19 @@ impl Draft<'_> {
             };
             self.asked.progress.push(retried.saved(&commit.repository));
         }
+        Ok(())
+    }
+
+    fn retry_working_tree(&mut self, commit: &PinnedCommit) -> Result<(), Refusal> {
+        let refuse =
+            |why: &str| Refusal::Conflict(format!("this configuration comes from a working tree, {why}"));
+        if !self.request.plan_only {
+            return Err(refuse("so it can only be planned"));
+        }
+        let watched = self.watched.filter(|(repository, _)| repository.key == commit.repository);
+        let (_, watch) =
+            watched.ok_or_else(|| refuse("and the workspace no longer follows its repository"))?;
+        restrict_for_pull_request(&mut self.settings, &watch.rules_for_unmerged());
         Ok(())
     }
 

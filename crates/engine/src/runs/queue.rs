@@ -254,6 +254,7 @@ fn facts(
         | RunCause::Command
         | RunCause::Push
         | RunCause::PullRequest
+        | RunCause::WorkingTree
         | RunCause::Schedule
         | RunCause::Undo
         | RunCause::DriftCheck => Requester::User { auto_apply: request.auto_apply },

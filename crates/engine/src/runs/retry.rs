@@ -149,13 +149,15 @@ impl Engine {
         }
         request.configuration_version =
             version.filter(|version| version.digest().is_some()).map(|version| version.id);
-        match run.options.commit.as_ref().and_then(|commit| commit.pull_request()) {
-            Some(link) if request.configuration_version.is_none() => Err(Refusal::Conflict(format!(
-                "the run never fetched its commit; use `signalbox vcs plan {} {}`",
-                workspace.name, link.number
-            ))),
-            _ => Ok(()),
-        }
+        let unmerged = run.options.commit.as_ref().filter(|commit| commit.is_unmerged());
+        let Some(commit) = unmerged.filter(|_| request.configuration_version.is_none()) else {
+            return Ok(());
+        };
+        let command = match commit.pull_request() {
+            Some(link) => format!("vcs plan {} {}", workspace.name, link.number),
+            None => format!("plan {}", workspace.name),
+        };
+        Err(Refusal::Conflict(format!("the run never fetched its commit; use `signalbox {command}`")))
     }
 
     /// Its retry in the same change, or a later run that is unfinished or had other code. A retry would only repeat that run, wait for

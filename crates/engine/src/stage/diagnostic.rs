@@ -1,4 +1,4 @@
-//! Extracts Terraform's first error from a log.
+//! Extracts Terraform's errors from a log.
 //!
 //! The result is only displayed and decides nothing, so a forged log is harmless.
 
@@ -11,6 +11,7 @@ use store::Run;
 
 use super::job::settings_of;
 use super::module_login;
+use crate::Engine;
 use crate::context::Context;
 use crate::logs::log;
 
@@ -36,19 +37,29 @@ const OF_SCRIPTS: [(&str, &str); 2] =
 /// How many of a script's last lines are kept. That is where it says what failed.
 const LAST_LINES: usize = 5;
 
+/// The most errors that are read from one log.
+const MAX_ERRORS: usize = 100;
+
 /// An error as terraform prints it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Diagnostic {
+pub struct Diagnostic {
     /// The summary, such as `No value for required variable`.
-    pub(super) summary: String,
+    pub summary: String,
     /// The source location, such as `on main.tf line 1, in variable "x"`.
-    location: Option<String>,
+    pub location: Option<String>,
     /// The first paragraph of the detail, or the end of a script's output.
-    detail: Option<String>,
+    pub detail: Option<String>,
     /// The ID of the lock that it says is held.
     lock: Option<String>,
     /// The number of further errors.
     others: usize,
+}
+
+impl Engine {
+    /// The errors in the end of a run's plan log, with secrets masked. The caller has checked permissions.
+    pub async fn plan_errors(&self, run: &Run) -> Result<Vec<Diagnostic>, store::Error> {
+        Ok(all(&log::tail(&self.context, run, Stage::Plan).await?))
+    }
 }
 
 /// Appends Terraform's first error, if any, to a stage's failure message.
@@ -134,15 +145,25 @@ impl Diagnostic {
     }
 }
 
+/// The generic preamble of `terraform init` is none.
+fn is_error(line: &str) -> bool {
+    line.strip_prefix(ERROR).is_some_and(|summary| !summary.starts_with(PREAMBLE))
+}
+
+fn all(log: &str) -> Vec<Diagnostic> {
+    let lines = Vec::from_iter(log.lines().map(plain));
+    let starts = (0..lines.len()).filter(|start| is_error(&lines[*start]));
+    starts.take(MAX_ERRORS).filter_map(|start| first_of(&lines[start..])).collect()
+}
+
 /// Parses the first Terraform error in `log`.
 fn first(log: &str) -> Option<Diagnostic> {
-    let lines: Vec<String> = log.lines().map(plain).collect();
-    let is_error = |line: &String| {
-        // Skip the generic preamble of `terraform init`.
-        line.strip_prefix(ERROR).is_some_and(|summary| !summary.starts_with(PREAMBLE))
-    };
+    first_of(&Vec::from_iter(log.lines().map(plain)))
+}
+
+fn first_of(lines: &[String]) -> Option<Diagnostic> {
     let Some(others) = lines.iter().filter(|line| is_error(line)).count().checked_sub(1) else {
-        let summary = lines.into_iter().find(|line| line.starts_with(NO_JSON))?;
+        let summary = lines.iter().find(|line| line.starts_with(NO_JSON))?.clone();
         return Some(Diagnostic { summary, location: None, detail: None, lock: None, others: 0 });
     };
     let lines = lines.iter().skip_while(|line| !is_error(line));

@@ -6,7 +6,6 @@ use lifecycle::queue::Fetch;
 use runner::job::{LoginScope, ModuleLogin};
 use store::{PinnedCommit, Run, Settings, Source};
 use vcs_types::Credentials;
-use watcher_rules::Provenance;
 
 use crate::context::Context;
 use crate::repositories::Error;
@@ -30,7 +29,7 @@ enum Withheld {
 enum Code<'a> {
     /// The workspace's ref, at this commit if that is known.
     Merged(Option<&'a str>),
-    /// A pull request, on top of this commit of its target branch.
+    /// A pull request or a working tree, on top of this commit of its target branch.
     Proposed(&'a str),
 }
 
@@ -48,10 +47,8 @@ fn decide<'a>(facts: Facts<'a>, pull_requests: Option<&PullRequestConfig>) -> Re
         _ if !facts.has_app => Err(Withheld::NoApp),
         _ if facts.is_terragrunt => Err(Withheld::Terragrunt),
         _ if facts.is_upload => Err(Withheld::Upload),
-        Some(commit) if commit.pull_request().is_some() => {
-            // An approval exposes one workspace, not the organization's other code.
-            let origin = Provenance::of(commit).zip(pull_requests);
-            let is_trusted = origin.is_some_and(|(origin, settings)| origin.hold(settings, false).is_none());
+        Some(commit) if commit.is_unmerged() => {
+            let is_trusted = watcher_rules::needs_no_approval(commit, pull_requests);
             let merge = commit.merge.as_ref().filter(|_| is_trusted).ok_or(Withheld::Untrusted)?;
             Ok(Code::Proposed(&merge.base))
         }
@@ -134,7 +131,7 @@ pub(super) async fn advice(context: &Context, run: &Run, settings: &Settings) ->
         Err(Withheld::Upload) => "Uploaded configurations do not get the GitHub App's token.",
         Err(Withheld::Untrusted) => "Untrusted pull requests do not get the GitHub App's token.",
         Ok(Code::Proposed(_)) => {
-            "In a pull request, the GitHub App reads only repositories that the target branch already calls, so a new one \
+            "For unmerged code, the GitHub App reads only repositories that the target branch already calls, so a new one \
              works after the merge."
         }
         Ok(Code::Merged(_)) => {
@@ -163,5 +160,17 @@ mod tests {
         ] {
             assert_eq!(decide(facts, None), expected);
         }
+    }
+
+    #[test]
+    fn working_tree_reads_only_what_its_target_branch_calls() {
+        let commit: PinnedCommit = serde_json::from_value(serde_json::json!({
+            "sha": "head", "reference": { "branch": "working tree" }, "repository": "", "url": "",
+            "cause": { "working-tree": { "edits": "0".repeat(64) } },
+            "merge": { "base": "base", "commit": "head", "is-on-branch": false, "is-approved": false },
+        }))
+        .unwrap();
+        let facts = Facts { has_app: true, is_terragrunt: false, is_upload: false, commit: Some(&commit) };
+        assert_eq!(decide(facts, None), Ok(Code::Proposed("base")));
     }
 }

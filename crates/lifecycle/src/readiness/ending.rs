@@ -76,6 +76,7 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, standing: &St
         RunCause::User
         | RunCause::Command
         | RunCause::PullRequest
+        | RunCause::WorkingTree
         | RunCause::DriftCheck
         | RunCause::Undo => false,
     };

@@ -7,7 +7,7 @@ use clap::Command;
 pub(super) const GROUPS: [(&str, &[&str]); 7] = [
     (
         "Everyday commands",
-        &["status", "run", "change", "logs", "workspace", "state", "output", "search", "open"],
+        &["status", "plan", "run", "change", "logs", "workspace", "state", "output", "search", "open"],
     ),
     ("Setup commands", &["demo", "init", "serve", "login", "whoami", "logout", "login-config", "import"]),
     ("Automation and policy commands", &["freeze", "drift", "vcs", "sentinel", "module"]),

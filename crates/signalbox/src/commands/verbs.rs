@@ -50,7 +50,7 @@ fn with_name(instead: &str, typed: Option<&str>) -> String {
 /// Returns the equivalent of an unknown subcommand, or advice if there is none.
 fn suggestion_for(group: &str, verb: &str) -> Option<&'static str> {
     Some(match (group, verb) {
-        ("" | "run", "plan") => "signalbox run start WORKSPACE --plan-only --follow",
+        ("run", "plan") => "signalbox run start WORKSPACE --plan-only --follow",
         ("", "apply") | ("run", "new" | "create" | "queue" | "trigger") => {
             "signalbox run start WORKSPACE --follow"
         }

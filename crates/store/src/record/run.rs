@@ -227,9 +227,11 @@ impl Run {
             RunCause::Undo if self.options.triggered_by.is_none_or(|by| by.workspace == self.workspace) => {
                 self.options.change.map_or(Initiator::Other, Initiator::Undo)
             }
-            RunCause::User | RunCause::PullRequest | RunCause::DriftCheck | RunCause::Undo => {
-                Initiator::Other
-            }
+            RunCause::User
+            | RunCause::PullRequest
+            | RunCause::WorkingTree
+            | RunCause::DriftCheck
+            | RunCause::Undo => Initiator::Other,
         };
         let (since, is_destroy) = (self.state_changed_at, self.facts.destroy);
         OrderedRun { id: self.id, seq: self.seq, initiator, since, is_destroy, is_unpinned: false }

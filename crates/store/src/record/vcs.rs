@@ -34,12 +34,12 @@ pub struct PinnedCommit {
     /// Whether the workspace already had another revision when the run was queued.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_outdated: bool,
-    /// For a pull request, the merge that is planned.
+    /// For unmerged code, the merge that is planned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub merge: Option<PlannedMerge>,
 }
 
-/// The merge of a pull request, and why its code may run.
+/// The merge of a pull request or a working tree, and why its code may run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct PlannedMerge {
@@ -66,6 +66,18 @@ pub enum Cause {
     },
     /// It is the head of a pull request.
     PullRequest(PullRequestLink),
+    /// It has the edits in a user's working tree. Only the mirror has it.
+    WorkingTree {
+        /// The blob from which the commit is built again.
+        edits: Digest,
+    },
+}
+
+impl Cause {
+    /// See [`PinnedCommit::is_unmerged`].
+    pub const fn is_unmerged(&self) -> bool {
+        !matches!(self, Self::Request | Self::Push { .. })
+    }
 }
 
 impl PinnedCommit {
@@ -73,8 +85,18 @@ impl PinnedCommit {
     pub const fn pull_request(&self) -> Option<&PullRequestLink> {
         match &self.cause {
             Cause::PullRequest(link) => Some(link),
-            Cause::Request | Cause::Push { .. } => None,
+            Cause::Request | Cause::Push { .. } | Cause::WorkingTree { .. } => None,
         }
+    }
+
+    /// Whether its code is only proposed. Every restriction of such code asks this, and not for a pull request.
+    pub const fn is_unmerged(&self) -> bool {
+        self.cause.is_unmerged()
+    }
+
+    /// Whether it has the edits in a user's working tree.
+    pub const fn is_working_tree(&self) -> bool {
+        matches!(self.cause, Cause::WorkingTree { .. })
     }
 
     /// Whether a push queued the run.

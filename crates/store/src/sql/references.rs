@@ -17,13 +17,16 @@ use crate::record::{
     AgentPool, Comment, DeletedPlanExport, FileInventory, HookResults, Lock, Membership, Module,
     ModuleVersion, Notification, OAuthClient, ObjectData, Organization, Policy, PolicySet, PolicySetVersion,
     Project, ReservedTagKey, RunTask, RunTrigger, Settings, SignIn, SigningKey, SshKey, StampKey, TaskResult,
-    TaskStageRecord, Team, TeamAccess, TeamProjectAccess, Token, Variable, VariableSet, VariableValue,
-    WorkspaceTask,
+    TaskStageRecord, Team, TeamAccess, TeamProjectAccess, Token, UpgradeResult, Variable, VariableSet,
+    VariableValue, WorkspaceTask,
 };
 use crate::{Digest, Error};
 
 /// Precedes the digest of a state file that the engine saved without creating a state version.
 const SAVED_STATE: &str = " as blob ";
+
+/// The stored name of [`Cause::WorkingTree`](crate::Cause::WorkingTree).
+const WORKING_TREE: &str = "\"working-tree\"";
 
 /// The blobs that a [`PlanSummary`](crate::PlanSummary) requires. Its other members may await an upgrade step.
 #[derive(serde::Deserialize)]
@@ -200,6 +203,10 @@ impl References {
         let logs = json::<BTreeMap<Stage, Digest>>(row, "logs")?.unwrap_or_default();
         self.require(row, "log", logs.into_values());
         self.require(row, "policy report", digest(row, "policy_report")?);
+        // Only a run that has no configuration yet needs them. The retry of a removed run may name edits that are gone.
+        if text(row, "options")?.is_some_and(|options| options.contains(WORKING_TREE)) {
+            self.mention(row, "options")?;
+        }
         self.saved_states(row, "error")?;
         self.mention(row, "plan")?;
         // A cluster has a copy of this file until the run finishes, and it holds a key.
@@ -223,6 +230,7 @@ impl References {
         self.of_kind(row, "secret", |task: TaskResult| [Some(task.url), task.hmac_key, Some(task.token)])?;
         self.of_kind(row, "outcomes", |task: TaskResult| [task.outcomes])?;
         self.of_kind(row, "hook reports", |hooks: HookResults| [Some(hooks.checks)])?;
+        self.of_kind(row, "upgrade report", |upgrade: UpgradeResult| [Some(upgrade.report)])?;
         self.of_kind(row, "private key", |key: SshKey| [Some(key.value)])?;
         self.of_kind(row, "private key", |key: SigningKey| [Some(key.key)])?;
         self.of_kind(row, "secret", |key: StampKey| [Some(key.key)])?;

@@ -210,9 +210,13 @@ pub(crate) async fn insert(db: &mut Db, run: &Run) -> Result<Run, Error> {
         .bind(&run.created_by)
         .bind(time(run.created_at))
         .bind(run.options.change.map(|id| id.to_string()))
-        .fetch_one(db)
+        .fetch_one(&mut *db)
         .await
         .map_err(|error| exists(error, run.id))?;
+    // No other new run refers to a blob.
+    if run.options.commit.as_ref().is_some_and(|commit| commit.is_working_tree()) {
+        super::blob_refs::refresh(db, super::blob_refs::Holder::Run, run.id.to_string()).await?;
+    }
     Ok(Run { seq: row.try_get("seq")?, ..run.clone() })
 }
 

@@ -203,7 +203,7 @@ pub(super) async fn update_baseline(
 /// Whether a plan-only run found that the whole configuration matches the state, as after a correct migration. That counts as the
 /// workspace's first plan, but ends no flag.
 fn is_empty_preview(run: &Run) -> bool {
-    let is_merged = run.options.commit.as_ref().is_none_or(|commit| commit.pull_request().is_none());
+    let is_merged = run.options.commit.as_ref().is_none_or(|commit| !commit.is_unmerged());
     let is_whole = !run.facts.destroy && !run.is_partial();
     run.state == State::NoChanges
         && run.facts.plan_only

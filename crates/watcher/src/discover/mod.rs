@@ -12,6 +12,6 @@ mod units;
 
 pub(crate) use branch::{await_first_search, follow};
 pub use checkout::{Preview, preview_checkout};
-pub(crate) use proposals::{propose, withdraw};
+pub(crate) use proposals::{Candidate, propose, withdraw};
 pub use status::BlockStatus;
 pub(crate) use units::follow_directories;

@@ -10,8 +10,8 @@ use engine::{DerivedChange, SyncError, WatcherPort};
 use jiff::SignedDuration;
 use lifecycle::id::OrganizationId;
 use vcs_types::{GitName, Tip};
-use watcher_rules::PullRequest;
 use watcher_rules::discovery::{Note, Proposal, Proposals, Scanned};
+use watcher_rules::{Provenance, PullRequest};
 
 use super::facts::{Outcome, Search};
 use super::teardown;
@@ -22,33 +22,42 @@ const MAX_ADDED: usize = 500;
 /// A forge can report a merge before git shows it.
 const MERGE_AWAITED: SignedDuration = SignedDuration::from_mins(10);
 
-/// Searches the commit `merge`, which merges a pull request into `base`, and creates the workspaces that it adds. Returns
+/// Unmerged code, as discovery sees it.
+#[derive(Clone, Copy)]
+pub(crate) struct Candidate<'a> {
+    /// Its target branch.
+    pub(crate) branch: &'a str,
+    /// Set for a pull request. No other code gets new workspaces, because nothing would withdraw them.
+    pub(crate) provenance: Option<Provenance<'a>>,
+}
+
+/// Searches the commit `merge`, which merges a candidate into `base`, and creates the workspaces that it adds. Returns
 /// `None` if the branch has moved on, because the known workspaces may then be those of a later commit.
 pub(crate) async fn propose(
     context: &WatcherPort,
     repository: &Repository,
-    record: &PullRequest,
+    candidate: Candidate<'_>,
     (base, merge): (&str, &str),
     trees: &mut Trees,
 ) -> Result<Option<Proposals>, Error> {
     let refs = repository.live.refs().unwrap_or_default();
     let follows_base = |block: &&DiscoverBlock| {
-        tip_of(block, &refs).is_some_and(|(tip, _)| tip.name.branch() == Some(&record.base))
+        tip_of(block, &refs).is_some_and(|(tip, _)| tip.name.branch() == Some(candidate.branch))
     };
     let blocks: Vec<_> = repository.blocks.iter().filter(follows_base).collect();
     let paths = match repository.live.mirror.changed_paths(base, merge).await {
         Err(git_mirror::Error::TooLarge) => BTreeSet::new(),
         paths => paths?,
     };
-    let mut found = Proposer::new(context, repository, record, &paths);
+    let mut found = Proposer::new(context, repository, candidate, &paths);
     if blocks.is_empty() && found.unowned().is_empty() {
         return Ok(Some(found.proposals));
     }
-    let before = Tip { name: GitName::Branch(record.base.clone()), sha: base.to_owned() };
+    let before = Tip { name: GitName::Branch(candidate.branch.to_owned()), sha: base.to_owned() };
     let mut scan = None;
     for block in &blocks {
         let _guard = context.repositories().discovering.lock().await;
-        if repository.live.refs().is_none_or(|now| now.branches.get(&record.base) != Some(&before.sha)) {
+        if repository.live.refs().is_none_or(|now| now.branches.get(candidate.branch) != Some(&before.sha)) {
             return Ok(None);
         }
         match Box::pin(found.search(block, before.clone(), merge, trees)).await? {
@@ -60,7 +69,7 @@ pub(crate) async fn propose(
         }
     }
     if scan.is_none() {
-        scan = trees.scan(repository, merge, &record.base, Known::default()).await?.ok();
+        scan = trees.scan(repository, merge, candidate.branch, Known::default()).await?.ok();
     }
     let Some(scan) = scan else { return Ok(Some(found.proposals)) };
     let is_decided = |directory: &str| {
@@ -94,7 +103,7 @@ fn parent(path: &str) -> &str {
 struct Proposer<'a> {
     context: &'a WatcherPort,
     repository: &'a Repository,
-    record: &'a PullRequest,
+    candidate: Candidate<'a>,
     /// The files that the merge changes.
     paths: &'a BTreeSet<String>,
     proposals: Proposals,
@@ -104,10 +113,10 @@ impl<'a> Proposer<'a> {
     fn new(
         context: &'a WatcherPort,
         repository: &'a Repository,
-        record: &'a PullRequest,
+        candidate: Candidate<'a>,
         paths: &'a BTreeSet<String>,
     ) -> Self {
-        Self { context, repository, record, paths, proposals: Proposals::default() }
+        Self { context, repository, candidate, paths, proposals: Proposals::default() }
     }
 
     /// The directories with changed code that no workspace has.
@@ -141,10 +150,10 @@ impl<'a> Proposer<'a> {
         merge: &str,
         trees: &mut Trees,
     ) -> Result<Result<Arc<Scan>, String>, Error> {
-        let Self { context, repository, record, .. } = *self;
+        let Self { context, repository, candidate, .. } = *self;
         let (config, derived, label) =
             (context.config(), context.settings().derived(), &block.selector.label);
-        let (before, branch) = (Some(before), &record.base);
+        let (before, branch) = (Some(before), candidate.branch);
         let search = Search { context, repository, config: &config, block, before, commit: merge, branch };
         let Outcome { scan, resolution, .. } = match search.resolve(&derived, trees).await? {
             Ok(outcome) => outcome,
@@ -175,6 +184,7 @@ impl<'a> Proposer<'a> {
         let undecided = if settings.is_some() { &mut errors } else { &mut warnings };
         undecided.extend(resolution.undecided.into_iter().filter(|note| !on_branch.contains(note)));
         warnings.extend(resolution.unused_modules.into_iter().filter(|note| self.touches(&note.directory)));
+        let adding = candidate.provenance.zip(settings);
         let mut added = Vec::new();
         for one in resolution.changed {
             let note = |text: String| Note { directory: one.root.id.to_string(), text };
@@ -219,11 +229,11 @@ impl<'a> Proposer<'a> {
                         .push(note(format!("the merge removes {name}, and leaves its resources in place")));
                     Proposal::Dropped
                 }
-                _ if settings.is_some() && repository.retired.values().any(|watch| watch.name == *name) => {
+                _ if adding.is_some() && repository.retired.values().any(|watch| watch.name == *name) => {
                     Proposal::Added(one.root.clone())
                 }
-                (None | Some(Presence::Proposed), _) if one.renamed_from.is_none() && settings.is_some() => {
-                    if settings.is_some_and(|settings| record.provenance().hold(settings, false).is_some()) {
+                (None | Some(Presence::Proposed), _) if one.renamed_from.is_none() && adding.is_some() => {
+                    if adding.is_some_and(|(origin, settings)| origin.hold(settings, false).is_some()) {
                         errors.push(note("an untrusted pull request gets no new workspace; push its commits to a trusted branch".to_owned()));
                     } else {
                         added.push(Discovered { presence: Presence::Proposed, before: None, ..one });

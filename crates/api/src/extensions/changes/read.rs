@@ -247,6 +247,7 @@ fn summary(
         id: id.to_string(),
         cause: match (commit, link, first.options.triggered_by) {
             (_, Some(_), _) => ChangeCause::PullRequest,
+            (Some(commit), ..) if commit.is_working_tree() => ChangeCause::WorkingTree,
             (Some(_), ..) => ChangeCause::Push,
             _ if destroys_deleted_root(first) => ChangeCause::Push,
             (.., Some(_)) => ChangeCause::Other,

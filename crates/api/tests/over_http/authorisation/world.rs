@@ -140,6 +140,12 @@ impl World {
             path if path.starts_with("/uploads") => STATE.replace("\"serial\":3", "\"serial\":4"),
             path if path.ends_with("/actions/undo") => json!({}).to_string(),
             path if path.contains("/changes/") => json!({ "runs": [] }).to_string(),
+            path if path.ends_with("/working-tree/commits") => {
+                json!({ "remotes": [], "commits": [] }).to_string()
+            }
+            path if path.ends_with("/working-tree/plans") => {
+                json!({ "parents": ["a".repeat(40)] }).to_string()
+            }
             path if path.ends_with("/edit-state") => {
                 json!({ "command": "untaint", "address": "t.a" }).to_string()
             }

@@ -66,6 +66,8 @@ pub enum Operation {
     Approve,
     /// Asks for plans of the open pull requests, without approving them.
     Replan,
+    /// `signalbox plan` of an edit, in a clone that is this many commits behind.
+    PlanEdit(u8),
     Unlock,
     /// Locks the workspace, pushes the current state with a higher serial, and unlocks it.
     PushState,

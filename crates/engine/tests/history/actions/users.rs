@@ -5,7 +5,7 @@ use std::time::Duration;
 use authz::Principal;
 use engine::{Engine, Refusal, RunAction, RunRequest, StatePush};
 use lifecycle::State;
-use lifecycle::id::RunId;
+use lifecycle::id::{OrganizationId, RunId};
 use store::{PageRequest, RunOptions, StateVersion};
 
 use super::kinds::Operation;
@@ -17,6 +17,7 @@ use crate::process::now;
 use crate::settings::{Kind, Workspace};
 use crate::simulation::controls::Person;
 use crate::simulation::forge::Author;
+use crate::simulation::repository::File;
 use crate::simulation::state;
 use crate::world::{PAUSE, World};
 
@@ -83,6 +84,7 @@ impl World {
             Operation::ApplyPlan => self.retry(newest(0, is_of_pull_request)?, Kind::Normal)?,
             Operation::Approve => self.plan_pull_requests(workspace, true)?,
             Operation::Replan => self.plan_pull_requests(workspace, false)?,
+            Operation::PlanEdit(behind) => self.plan_edit(workspace, behind)?,
             Operation::Unlock => {
                 self.outside.lock().ledger.locked.remove(&workspace);
                 self.call_engine(async |engine| engine.unlock_workspace(OWNER, id).await).ok()?;
@@ -175,6 +177,34 @@ impl World {
                 break;
             }
             self.advance(Duration::from_secs(11));
+        }
+        Some(())
+    }
+
+    /// Only a workspace that plans pull requests has weaker credentials for it.
+    fn plan_edit(&mut self, workspace: Workspace, behind: u8) -> Option<()> {
+        let (parent, head) = {
+            let outside = &mut *self.outside.lock();
+            (!workspace.is_discovered() && outside.settings.plans_pull_requests(workspace)).then_some(())?;
+            let repository = &mut outside.repository;
+            let parent = repository.before_main(behind);
+            let head = repository.propose(parent, repository.edited(parent, &[(workspace, File::B)]));
+            repository.working_trees.push(head);
+            (parent, head)
+        };
+        let tree = watcher::WorkingTree {
+            remotes: vec!["git@forge.invalid:acme/infra.git".to_owned()],
+            parents: vec![parent.hash()],
+            edits: vec![("commit".to_owned(), watcher::Edit::Plain(head.hash().into_bytes()))],
+        };
+        let planned = self.request(|engine| async move {
+            let (watcher, all) = (watcher::Watcher::new(&engine), watcher::Selection::Affected);
+            watcher
+                .plan_working_tree(OWNER, OrganizationId::CONFIG_FILE, &tree, &all, RunRequest::default())
+                .await
+        });
+        if let Err(refusal) = planned {
+            self.oracle.trace.push(format!("  refused: {refusal}"));
         }
         Some(())
     }
@@ -290,5 +320,5 @@ pub fn run_request(asked: Request) -> RunRequest {
 }
 
 fn is_of_pull_request(run: &RunFacts) -> bool {
-    !run.is_full() && matches!(run.origin, Origin::PullRequest | Origin::Retry)
+    !run.is_full() && matches!(run.origin, Origin::PullRequest | Origin::WorkingTree | Origin::Retry)
 }

@@ -272,6 +272,7 @@ impl Rounds {
         self.maybe(0.3, Self::disturbance);
         self.maybe(0.3, Self::push);
         self.maybe(0.4, |this| Git(Update(0, this.edits())));
+        self.user(0.25, &[PlanEdit(0), PlanEdit(1)]);
         self.user(0.4, &[RetryPlan(0), RetryPlan(0), RetryPlan(1), ApplyPlan, Replan, Override, Waive]);
         self.git(0.6, &ends);
         self.git(0.2, &ends);

@@ -44,6 +44,7 @@ pub enum Origin {
     Push,
     Trigger,
     PullRequest,
+    WorkingTree,
     User,
     Retry,
     Schedule,

@@ -28,6 +28,9 @@ impl Oracle {
             (Some(_), _) => (Origin::User, "runs of users"),
             _ if run.options.message.starts_with("Scheduled by") => (Origin::Schedule, "runs of schedules"),
             _ if run.options.message.starts_with("Drift check") => (Origin::DriftCheck, "runs: drift checks"),
+            _ if run.facts.cause == lifecycle::RunCause::WorkingTree => {
+                (Origin::WorkingTree, "runs of working trees")
+            }
             _ if run.facts.plan_only => (Origin::PullRequest, "runs of pull requests"),
             _ if run.options.triggered_by.is_some() => (Origin::Trigger, "runs of triggers"),
             _ => (Origin::Push, "runs of pushes"),
@@ -37,7 +40,7 @@ impl Oracle {
         let kind = match origin {
             Origin::User | Origin::Retry => request.unwrap().kind,
             Origin::Schedule => block.schedule.ok_or("a run has no schedule")?.1,
-            Origin::DriftCheck | Origin::PullRequest => Kind::PlanOnly,
+            Origin::DriftCheck | Origin::PullRequest | Origin::WorkingTree => Kind::PlanOnly,
             Origin::Push | Origin::Trigger => Kind::Normal,
         };
         let has_options =
@@ -286,7 +289,10 @@ impl Oracle {
             let Some(commit) = code.commit() else { continue };
             let head = outside.repository.get(commit).proposal;
             require(
-                head.is_none_or(|head| self.may_plan(outside, workspace, head)),
+                head.is_none_or(|head| {
+                    outside.repository.working_trees.contains(&head)
+                        || self.may_plan(outside, workspace, head)
+                }),
                 "untrusted code ran unapproved",
             )?;
             // A pull request that deletes a root plans the destruction of merged code.

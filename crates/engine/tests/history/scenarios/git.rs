@@ -37,6 +37,18 @@ fn push_runs_only_affected_workspaces() {
 }
 
 #[test]
+fn working_tree_is_planned_and_retried_but_never_applied() {
+    net(Auto, &[])
+        .after(&[PUSH])
+        .after(&[User(Net, PlanEdit(1))])
+        .after(&[User(Net, RetryPlan(0))])
+        .after(&[User(Net, ApplyPlan)])
+        .expect_plans(2)
+        .expect_runs(Net, &[Applied])
+        .expect_up_to_date(Net, true);
+}
+
+#[test]
 fn stale_branch_plans_no_destroys() {
     net(Auto, &[])
         .after(&[PUSH, Git(Open(Member, 1, &[(Net, B)]))])

@@ -96,6 +96,16 @@ impl Git for Shared {
         Ok(true)
     }
 
+    async fn known_commits(&self, commits: &[String]) -> Result<Vec<String>, git_mirror::Error> {
+        Ok(commits.to_vec())
+    }
+
+    /// The only file of a simulated working tree has the hash of its commit.
+    async fn import(&self, script: &git_mirror::CommitScript) -> Result<String, git_mirror::Error> {
+        let script = String::from_utf8_lossy(script.as_bytes());
+        Ok(script.split_once("data 40\n").unwrap().1[..40].to_owned())
+    }
+
     async fn subject(&self, _: &str) -> Result<String, git_mirror::Error> {
         Ok("Change".to_owned())
     }

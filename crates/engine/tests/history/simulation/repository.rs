@@ -60,11 +60,18 @@ pub struct Repository {
     pub main: Commit,
     /// Major versions, in the order of their creation.
     pub tags: Vec<(u8, Commit)>,
+    /// The commits that stand for the edits of a user's working tree.
+    pub working_trees: Vec<Commit>,
 }
 
 impl Repository {
     pub fn new() -> Self {
-        Self { commits: vec![Content::default()], main: Commit(0), tags: Vec::new() }
+        Self {
+            commits: vec![Content::default()],
+            main: Commit(0),
+            tags: Vec::new(),
+            working_trees: Vec::new(),
+        }
     }
 
     pub fn get(&self, commit: Commit) -> &Content {

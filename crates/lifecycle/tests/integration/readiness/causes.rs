@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use lifecycle::RunCause::{self, Command, DriftCheck, PullRequest, Push, Schedule, Trigger, Undo, User};
+use lifecycle::RunCause::{
+    self, Command, DriftCheck, PullRequest, Push, Schedule, Trigger, Undo, User, WorkingTree,
+};
 use lifecycle::approvals::{Confirmation, Requirement};
 use lifecycle::baseline::{Basis, StateIdentity};
 use lifecycle::catalog::{BlockerKind, ReasonKind};
@@ -25,7 +27,7 @@ macro_rules! columns {
         const _: fn(RunCause) = |cause| match cause { $($cause => {})* };
     };
 }
-columns!(User, Command, Push, PullRequest, Trigger, Schedule, DriftCheck, Undo);
+columns!(User, Command, Push, PullRequest, Trigger, Schedule, DriftCheck, Undo, WorkingTree);
 
 /// 1 where the blocker or reason applies to the cause of that column.
 type Row = [u8; CAUSES.len()];
@@ -35,23 +37,23 @@ type Row = [u8; CAUSES.len()];
 fn block(kind: BlockerKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSnapshot) -> Row {
     let upstream = |blocker| vec![("net".to_owned(), blocker)];
     let (row, ()) = match kind {
-        BlockerKind::Conflict           => ([1, 1, 1, 1, 1, 1, 1, 1], workspace.conflict = Some("a rename".into())),
-        BlockerKind::UpstreamUnfinished => ([0, 1, 1, 0, 1, 1, 0, 0], run.relations.blockers = upstream(rollout::Blocker::Unfinished(id(1)))),
-        BlockerKind::UpstreamFailed     => ([0, 1, 1, 0, 1, 1, 0, 0], run.relations.blockers = upstream(rollout::Blocker::Failed(id(1)))),
-        BlockerKind::UpstreamHook       => ([0, 1, 1, 0, 1, 1, 0, 0], run.relations.blockers = upstream(rollout::Blocker::FailedHook(id(1)))),
-        BlockerKind::DownstreamUnfinished => ([0, 1, 1, 0, 1, 1, 0, 0], tear_down(run, rollout::Blocker::Unfinished(id(1)))),
-        BlockerKind::DownstreamFailed   => ([0, 1, 1, 0, 1, 1, 0, 0], tear_down(run, rollout::Blocker::Failed(id(1)))),
-        BlockerKind::EarlierHeld        => ([1, 1, 1, 0, 1, 1, 0, 1], hold_first(workspace, run)),
-        BlockerKind::Recovery           => ([1, 1, 1, 1, 1, 1, 1, 1], run.stall = Some(Stall { machine: "agent".into(), cause: "full".into() })),
-        BlockerKind::EarlierDecision    => ([1, 1, 1, 0, 1, 1, 0, 1], workspace.queue.insert(0, entry(1, State::NeedsConfirmation))),
-        BlockerKind::EarlierRun         => ([1, 1, 1, 0, 1, 1, 0, 1], workspace.queue.insert(0, entry(1, PLANNING))),
-        BlockerKind::Lock               => ([1, 1, 1, 0, 1, 1, 0, 1], workspace.lock = Some(lock())),
-        BlockerKind::Freeze             => ([1, 1, 1, 1, 1, 1, 1, 1], freeze(run)),
-        BlockerKind::Space              => ([1, 1, 1, 1, 1, 1, 1, 1], workspace.low_space = Some(LowSpace { free: 1, required: 2 })),
-        BlockerKind::RecordingPush      => ([0, 1, 1, 0, 1, 1, 0, 0], workspace.is_recording_push = true),
-        BlockerKind::Agent              => ([1, 1, 1, 1, 1, 1, 1, 1], offer(run)),
-        BlockerKind::Slot               => ([1, 1, 1, 1, 1, 1, 1, 1], run.slots = Some(FULL)),
-        BlockerKind::Fetch              => ([1, 1, 1, 1, 1, 1, 1, 1], lose_repository(run)),
+        BlockerKind::Conflict           => ([1, 1, 1, 1, 1, 1, 1, 1, 1], workspace.conflict = Some("a rename".into())),
+        BlockerKind::UpstreamUnfinished => ([0, 1, 1, 0, 1, 1, 0, 0, 0], run.relations.blockers = upstream(rollout::Blocker::Unfinished(id(1)))),
+        BlockerKind::UpstreamFailed     => ([0, 1, 1, 0, 1, 1, 0, 0, 0], run.relations.blockers = upstream(rollout::Blocker::Failed(id(1)))),
+        BlockerKind::UpstreamHook       => ([0, 1, 1, 0, 1, 1, 0, 0, 0], run.relations.blockers = upstream(rollout::Blocker::FailedHook(id(1)))),
+        BlockerKind::DownstreamUnfinished => ([0, 1, 1, 0, 1, 1, 0, 0, 0], tear_down(run, rollout::Blocker::Unfinished(id(1)))),
+        BlockerKind::DownstreamFailed   => ([0, 1, 1, 0, 1, 1, 0, 0, 0], tear_down(run, rollout::Blocker::Failed(id(1)))),
+        BlockerKind::EarlierHeld        => ([1, 1, 1, 0, 1, 1, 0, 1, 0], hold_first(workspace, run)),
+        BlockerKind::Recovery           => ([1, 1, 1, 1, 1, 1, 1, 1, 1], run.stall = Some(Stall { machine: "agent".into(), cause: "full".into() })),
+        BlockerKind::EarlierDecision    => ([1, 1, 1, 0, 1, 1, 0, 1, 0], workspace.queue.insert(0, entry(1, State::NeedsConfirmation))),
+        BlockerKind::EarlierRun         => ([1, 1, 1, 0, 1, 1, 0, 1, 0], workspace.queue.insert(0, entry(1, PLANNING))),
+        BlockerKind::Lock               => ([1, 1, 1, 0, 1, 1, 0, 1, 0], workspace.lock = Some(lock())),
+        BlockerKind::Freeze             => ([1, 1, 1, 1, 1, 1, 1, 1, 1], freeze(run)),
+        BlockerKind::Space              => ([1, 1, 1, 1, 1, 1, 1, 1, 1], workspace.low_space = Some(LowSpace { free: 1, required: 2 })),
+        BlockerKind::RecordingPush      => ([0, 1, 1, 0, 1, 1, 0, 0, 0], workspace.is_recording_push = true),
+        BlockerKind::Agent              => ([1, 1, 1, 1, 1, 1, 1, 1, 1], offer(run)),
+        BlockerKind::Slot               => ([1, 1, 1, 1, 1, 1, 1, 1, 1], run.slots = Some(FULL)),
+        BlockerKind::Fetch              => ([1, 1, 1, 1, 1, 1, 1, 1, 1], lose_repository(run)),
     };
     row
 }
@@ -118,7 +120,7 @@ fn all_blockers_are_returned_in_order() {
 
 /// Sets up a reason for confirmation, and returns whom it concerns. Plan-only runs are never confirmed.
 fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSnapshot) -> Row {
-    const APPLYING: Row = [1, 1, 1, 0, 1, 1, 0, 1];
+    const APPLYING: Row = [1, 1, 1, 0, 1, 1, 0, 1, 0];
     let state = |lineage: &str, serial, has_resources| StateIdentity {
         lineage: Some(lineage.into()),
         serial: Some(serial),
@@ -172,11 +174,11 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         }
         ReasonKind::NotReviewed => {
             workspace.settings.requires_review = true;
-            return [0, 0, 1, 0, 0, 0, 0, 0];
+            return [0, 0, 1, 0, 0, 0, 0, 0, 0];
         }
         ReasonKind::Unreviewed => {
             workspace.settings.requires_review = true;
-            return [1, 1, 0, 0, 1, 1, 0, 0];
+            return [1, 1, 0, 0, 1, 1, 0, 0, 0];
         }
         ReasonKind::Destroys => plan.destroys_all = true,
         ReasonKind::UpstreamDoubt => {
@@ -190,7 +192,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         ReasonKind::UnreviewedDestruction => {
             baseline.verdicts.accept("1");
             (workspace.settings.requires_review, plan.destroys_any) = (true, true);
-            return [0, 0, 0, 0, 1, 1, 0, 0];
+            return [0, 0, 0, 0, 1, 1, 0, 0, 0];
         }
         ReasonKind::Dependents => run.relations.dependents.push("app".into()),
         ReasonKind::Rejected => workspace.flags.push(flag(FlagKind::ChangeStopped)),
@@ -218,7 +220,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         Kind::NotAccepted,
         Kind::NewerCommit,
     ];
-    if of_code.contains(&kind) { [1, 1, 1, 0, 1, 1, 0, 0] } else { APPLYING }
+    if of_code.contains(&kind) { [1, 1, 1, 0, 1, 1, 0, 0, 0] } else { APPLYING }
 }
 
 #[test]
@@ -336,27 +338,27 @@ fn runs_that_cannot_continue_are_ended() {
     let change_input: Setup = |_, run| run.relations.changed_input = Some("net".into());
     let queued = State::Applying(Work::Queued);
     let table: [(State, Setup, Ending, Row); 11] = [
-        (queued, push_behind, Ending::Superseded(id(1)), [1, 1, 1, 0, 1, 1, 0, 0]),
-        (queued, change_input, Ending::InputChanged("net".into()), [1, 1, 1, 1, 1, 1, 1, 1]),
-        (queued, |_, run| run.is_outdated = true, Ending::Outdated, [1, 1, 1, 1, 1, 1, 1, 1]),
-        (State::Pending, push_behind, Ending::Superseded(id(1)), [0, 0, 1, 0, 1, 1, 0, 0]),
+        (queued, push_behind, Ending::Superseded(id(1)), [1, 1, 1, 0, 1, 1, 0, 0, 0]),
+        (queued, change_input, Ending::InputChanged("net".into()), [1, 1, 1, 1, 1, 1, 1, 1, 1]),
+        (queued, |_, run| run.is_outdated = true, Ending::Outdated, [1, 1, 1, 1, 1, 1, 1, 1, 1]),
+        (State::Pending, push_behind, Ending::Superseded(id(1)), [0, 0, 1, 0, 1, 1, 0, 0, 0]),
         (
             State::NeedsConfirmation,
             change_input,
             Ending::InputChanged("net".into()),
-            [1, 1, 1, 1, 1, 1, 1, 1],
+            [1, 1, 1, 1, 1, 1, 1, 1, 1],
         ),
-        (State::Pending, push, Ending::Superseded(id(1)), [0, 0, 1, 0, 0, 0, 0, 0]),
-        (State::NeedsConfirmation, push, Ending::Superseded(id(1)), [0, 0, 0, 0, 0, 0, 0, 0]),
-        (State::Pending, abandon, Ending::UpstreamReplaced(id(1)), [0, 1, 1, 0, 1, 1, 0, 0]),
+        (State::Pending, push, Ending::Superseded(id(1)), [0, 0, 1, 0, 0, 0, 0, 0, 0]),
+        (State::NeedsConfirmation, push, Ending::Superseded(id(1)), [0, 0, 0, 0, 0, 0, 0, 0, 0]),
+        (State::Pending, abandon, Ending::UpstreamReplaced(id(1)), [0, 1, 1, 0, 1, 1, 0, 0, 0]),
         (
             State::NeedsConfirmation,
             |_, run| run.is_outdated = true,
             Ending::Outdated,
-            [1, 1, 1, 1, 1, 1, 1, 1],
+            [1, 1, 1, 1, 1, 1, 1, 1, 1],
         ),
-        (State::Pending, remove, Ending::Removed, [1, 1, 1, 1, 1, 1, 1, 1]),
-        (State::NeedsConfirmation, remove, Ending::NoApprover, [1, 1, 1, 1, 1, 1, 1, 1]),
+        (State::Pending, remove, Ending::Removed, [1, 1, 1, 1, 1, 1, 1, 1, 1]),
+        (State::NeedsConfirmation, remove, Ending::NoApprover, [1, 1, 1, 1, 1, 1, 1, 1, 1]),
     ];
     for (state, setup, ending, row) in table {
         for (cause, ends) in CAUSES.iter().zip(row) {

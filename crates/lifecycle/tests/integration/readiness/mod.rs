@@ -48,7 +48,7 @@ fn entry(n: u8, state: State) -> Entry {
 
 /// A run that nothing blocks, alone in a workspace with auto-apply.
 fn unblocked(cause: RunCause, state: State) -> (WorkspaceSnapshot, RunSnapshot) {
-    let plan_only = matches!(cause, RunCause::PullRequest | RunCause::DriftCheck);
+    let plan_only = matches!(cause, RunCause::PullRequest | RunCause::WorkingTree | RunCause::DriftCheck);
     let requester =
         if cause == RunCause::Trigger { Requester::System } else { Requester::User { auto_apply: None } };
     let consent = if plan_only { Consent::None } else { Consent::of(requester, ON) };
