@@ -131,6 +131,20 @@ async fn agent_sends_masked_reports() {
 }
 
 #[tokio::test]
+async fn plan_that_a_hook_rejects_is_shown_and_never_applied() {
+    let rejecting = named("scan", "after_plan", "exit 1");
+    let world = agents::setup()
+        .workspace_with("local", terraform::SIMPLE, |local| local.with(&rejecting))
+        .workspace_with("remote", terraform::SIMPLE, |remote| remote.with(IN_POOL).with(&rejecting))
+        .start();
+    let _agent = Agent::start(&world, "one").await;
+    for name in ["local", "remote"] {
+        let text = shown(&world, &world.auto_applies(name, "Plan Errored").await);
+        assert!(text.contains("scan  failed") && text.contains("+ terraform_data."), "{text}");
+    }
+}
+
+#[tokio::test]
 async fn unreadable_reports_get_a_note_and_fail_nothing() {
     let cases = [
         ("large", "yes | head -c 10000000 > $SIGNALBOX_REPORT", "it is larger than 4 MiB"),

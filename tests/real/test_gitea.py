@@ -272,7 +272,7 @@ def test_retries_and_overrides_update_a_pull_request(daemon, repository, tmp_pat
 
     write_files(scratch, {"hidden-name": "1"})
     retry = Run(daemon, daemon.json("run", "retry", run_of(daemon, "prod", head).id)["id"])
-    await_comment(repository.comments, number, "limits/size failed (soft-mandatory)")
+    await_comment(repository.comments, number, "| `limits/size` | ❌ failed (soft-mandatory)")
     assert retry.plan_json()["variables"]["role"]["value"] == "weak"
     retry.act("override")
     await_status(repository, head, "success", "signalbox/prod", "overridden")

@@ -97,4 +97,8 @@ def test_forge_connection_needs_its_token(daemon, tmp_path):
         )
         text = config.read_text()
         assert "hunter2" not in text + result.stdout + result.stderr
-        assert ('env("GITHUB_TOKEN")' in text) == ('  comment = "values"' in text.replace("#   comment", "")) == bool(token)
+        assert (
+            ('env("GITHUB_TOKEN")' in text)
+            == ('  comment = "values"' in text.replace("#   comment", ""))
+            == bool(token)
+        )

@@ -161,6 +161,7 @@ def test_what_cannot_work_is_explained(daemon, clone, tmp_path):
     start(daemon, clone, monorepo("dev") | {".gitattributes": "*.zip filter=lfs\n"}, ["dev"])
     here, base = clone.directory, clone.git("rev-parse", "HEAD")
     assert "matches nope" in refusal(daemon, here, "nope", "--detailed-exitcode")
+    assert "--upgarde" in refusal(daemon, here, "--upgarde", "--detailed-exitcode")
 
     write_files(here, {"envs/new/main.tf": root("small")})
     assert "envs/new: this new root module has no workspace" in daemon.cli("plan", cwd=here).stderr
@@ -253,9 +254,32 @@ def follow_held_plans(daemon, clone, scratch):
     return process, [Run(daemon, one["run"]) for one in queued["plans"]]
 
 
-def test_ctrl_c_cancels_the_plans(daemon, clone, scratch):
+def test_a_clone_that_is_behind_plans_the_workspaces_of_its_own_branch(daemon, clone):
+    behind = clone.push(monorepo("dev", "stable"))
+    clone.git("push", "origin", "HEAD:refs/heads/release")
+    clone.push({"README.md": "Later\n"})
+    watch(daemon, "dev", clone.url, vcs="push = false")
+    watch(daemon, "stable", clone.url, vcs="push = false", ref="release")
+    daemon.start()
+    clone.git("checkout", "-B", "main", behind)
+    write_files(clone.directory, EDITED)
+    assert [one["workspace"] for one in plan(daemon, clone.directory)[0]["plans"]] == ["dev"]
+    clone.git("checkout", "--no-track", "-b", "topic")
+    assert [one["workspace"] for one in plan(daemon, clone.directory)[0]["plans"]] == ["dev", "stable"]
+
+
+def test_untracked_files_are_named_and_cannot_be_downloaded(daemon, clone):
+    start(daemon, clone, monorepo("dev"), names=("dev",))
+    write_files(clone.directory, EDITED | {".env": "PASSWORD=hunter2\n"})
+    assert "neither tracks nor ignores: .env" in daemon.cli("plan", cwd=clone.directory).stderr
+    download = f"runs/{runs(daemon, 'dev')[0]['id']}/configuration-version/download"
+    assert "a user's working tree" in daemon.cli("api", download, status=1).stderr
+
+
+@pytest.mark.parametrize("interrupt", [signal.SIGINT, signal.SIGTERM])
+def test_an_interrupt_cancels_the_plans(daemon, clone, scratch, interrupt):
     process, plans = follow_held_plans(daemon, clone, scratch)
-    process.send_signal(signal.SIGINT)
+    process.send_signal(interrupt)
     process.communicate(timeout=TIMEOUT_SECONDS)
     assert process.returncode == 130
     assert len([run.ends("Canceled", "Discarded") for run in plans]) == 3
@@ -312,7 +336,7 @@ def test_discovered_terragrunt_units(daemon, clone, scratch):
         "live-dns": 1,
         "live-network": 0,
     }
-    assert any("live/new: it becomes the workspace live-new" in note for note in queued["notes"])
+    assert any("live/new: it becomes a workspace" in note for note in queued["notes"])
     assert sorted(daemon.sqlite("SELECT name FROM workspaces WHERE removed_at IS NULL").split()) == [
         "live-app",
         "live-dns",

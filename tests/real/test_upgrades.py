@@ -296,6 +296,7 @@ def resources(path):
     return [line for line in path.read_text().splitlines() if line and not line.startswith("#")]
 
 
+@pytest.mark.slow
 def test_a_failed_plan_still_generates_configuration(daemon, terraform, moto, clone, tmp_path):
     main = {"main.tf": vpc_import(moto)}
     bare = write_files(tmp_path / "bare", main)

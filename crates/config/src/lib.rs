@@ -95,7 +95,9 @@ mod text;
 mod upstream;
 mod values;
 
-pub use automation::{Commenting, DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, ScheduledRun, VcsConfig};
+pub use automation::{
+    Commenting, DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, ScheduledRun, VcsConfig,
+};
 pub use controls::{ApprovalConfig, ChangeAction, ChangeFilter, FreezeConfig};
 pub use diagnostic::{Code, Diagnostic, Diagnostics, Related, Severity};
 pub use discover::{Discovered, Known, Presence, Root, RootId, Scan, Selector};

@@ -33,6 +33,8 @@ pub struct WorkingTreePlan {
     pub remotes: Vec<String>,
     /// The newest commits of its history that the daemon has. It has several only after a merge that is not pushed.
     pub parents: Vec<String>,
+    /// The branch that the clone's own tracks, or else its name. Without names, the workspaces that follow it are selected, if any do.
+    pub branch: Option<String>,
     /// The files that differ from the first parent: at most 5,000, with 8 MiB in all.
     pub files: Vec<EditedFile>,
     /// Names, or patterns with `*`. If there are none, the workspaces that the edits affect are planned.

@@ -110,7 +110,9 @@ fn run_request(asked: &WorkingTreePlan, user: &str) -> Result<RunRequest> {
     })
 }
 
-fn working_tree(WorkingTreePlan { remotes, parents, files, .. }: WorkingTreePlan) -> Result<WorkingTree> {
+fn working_tree(
+    WorkingTreePlan { remotes, parents, branch, files, .. }: WorkingTreePlan,
+) -> Result<WorkingTree> {
     at_most(MAX_REMOTES, &remotes, "/remotes")?;
     at_most(WorkingTreePlan::MAX_FILES, &files, "/files")?;
     let mut size = 0;
@@ -137,7 +139,7 @@ fn working_tree(WorkingTreePlan { remotes, parents, files, .. }: WorkingTreePlan
             format!("they have more than {}", text::bytes(WorkingTreePlan::MAX_BYTES)),
         ));
     }
-    Ok(WorkingTree { remotes, parents, edits })
+    Ok(WorkingTree { remotes, parents, branch, edits })
 }
 
 fn at_most<T>(limit: usize, items: &[T], pointer: &'static str) -> Result<()> {

@@ -158,17 +158,25 @@ fn document(version: &ConfigurationVersion, include: &Include) -> One<Configurat
 }
 
 async fn download(on: OnConfigurationVersion, request: AuthorizedRequest) -> Result<Download<Archive>> {
-    content(&on.reader.api, &request, &on.version).await
+    content(&on.reader, &request, &on.version).await
 }
 
-/// Streams the configuration archive, unless it would reveal the states of other workspaces.
+/// Streams the configuration archive, unless it would reveal the states of other workspaces, or someone's unpushed files.
 async fn content(
-    api: &ApiState,
+    Reader { api, user }: &Reader,
     request: &AuthorizedRequest,
     version: &ConfigurationVersion,
 ) -> Result<Download<Archive>> {
     let missing = || ApiError::not_found(format_args!("the content of {}", version.id.described()));
     let digest = version.digest().ok_or_else(missing)?;
+    let pinned = version.commit.as_ref().and_then(|commit| commit.pinned.as_ref());
+    if pinned.is_some_and(|commit| commit.is_working_tree())
+        && !matches!(user.principal(), authz::Principal::Task(..))
+    {
+        return Err(ApiError::absent(
+            "this configuration cannot be downloaded, because it has the files of a user's working tree",
+        ));
+    }
     let archive = engine::configuration_archive(api.store(), digest).await?;
     let inspect = move || {
         let found = source_fetch::find_own_data(archive.reader());
@@ -209,7 +217,7 @@ async fn of_run(on: OnRun, request: AuthorizedRequest) -> Result<One<Configurati
 }
 
 async fn download_of_run(on: OnRun, request: AuthorizedRequest) -> Result<Download<Archive>> {
-    content(&on.reader.api, &request, &run_configuration(&on).await?).await
+    content(&on.reader, &request, &run_configuration(&on).await?).await
 }
 
 /// Loads the configuration version for a new run. One from another workspace is reported as missing, to avoid revealing

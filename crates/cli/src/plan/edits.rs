@@ -21,8 +21,15 @@ struct Difference {
     now: Option<(FileMode, String)>,
 }
 
+/// What a working tree sends.
+pub(super) struct Edits {
+    pub(super) files: Vec<EditedFile>,
+    /// The paths among them that git does not track, which the user may have forgotten.
+    pub(super) untracked: Vec<String>,
+}
+
 /// The files that differ from the commit `parent`, whether they are committed, staged, unstaged or untracked.
-pub(super) fn since(tree: &Tree, parent: &str) -> Result<Vec<EditedFile>, Failure> {
+pub(super) fn since(tree: &Tree, parent: &str) -> Result<Edits, Failure> {
     let scratch = Scratch::new(tree)?;
     scratch.refuse_unfinished_work()?;
     // Git would first compress them, such as the providers in a `.terraform` that is not ignored.
@@ -58,7 +65,7 @@ pub(super) fn since(tree: &Tree, parent: &str) -> Result<Vec<EditedFile>, Failur
         };
         files.push(EditedFile { path, now });
     }
-    Ok(files)
+    Ok(Edits { files, untracked })
 }
 
 /// Refuses these sizes and paths, if the daemon would.
@@ -139,9 +146,9 @@ impl<'t> Scratch<'t> {
                 TreeEntry::SUBMODULE => {
                     return Err(Failure::refused(
                         format!(
-                            "{path} is a submodule that has changed, and the daemon cannot fetch it from your clone"
+                            "{path} is a nested repository, or a submodule that has changed, and the daemon cannot fetch it from your clone"
                         ),
-                        "push the submodule and a branch that uses its commit, or restore it with: git submodule update",
+                        "add it to .gitignore; for a submodule, push it and a branch that uses its commit, or run: git submodule update",
                     ));
                 }
                 "000000" => None,

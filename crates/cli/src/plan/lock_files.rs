@@ -42,7 +42,7 @@ pub(super) enum NotWritten {
     #[error("{0} and {1} share the directory, and need different lock files; name only one of them")]
     Disagreement(String, String),
     #[error(
-        "the file is not the one that the plan started from; run the command again, after merging any newer version of it"
+        "the file is not the one that the plan started from; merge any newer version of it, check that git does not ignore it, and run the command again"
     )]
     Changed,
     #[error("it is not a directory of the working tree, or its path has a symbolic link")]
@@ -91,18 +91,26 @@ pub(super) fn write(root: &Path, directory: &str, agreed: &Agreed<'_>) -> Result
             (Some(files::text::read_bytes(file, MAX_BYTES)?), mode)
         }
     };
-    if current.as_deref() != agreed.original.map(str::as_bytes) {
+    // Git converts line endings, so the daemon may have others.
+    let current = current.as_deref().map(String::from_utf8_lossy);
+    if current.as_deref().map(lines) != agreed.original.map(lines) {
         return Err(NotWritten::Changed);
     }
+    let ending = if current.is_some_and(|text| text.contains("\r\n")) { "\r\n" } else { "\n" };
+    let text = String::from_iter(agreed.text.lines().flat_map(|line| [line, ending]));
     let flags = OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL | OFlags::CLOEXEC;
     let mut file =
         File::from(rustix::fs::openat(&directory, TEMPORARY, flags, Mode::RUSR).map_err(io::Error::from)?);
     let mut replace = || {
-        file.write_all(agreed.text.as_bytes())?;
+        file.write_all(text.as_bytes())?;
         file.set_permissions(Permissions::from_mode(mode))?;
         io::Result::Ok(rustix::fs::renameat(&directory, TEMPORARY, &directory, LOCK_FILE)?)
     };
     Ok(replace().inspect_err(|_| _ = rustix::fs::unlinkat(&directory, TEMPORARY, AtFlags::empty()))?)
+}
+
+fn lines(text: &str) -> Vec<&str> {
+    text.trim_start_matches('\u{feff}').lines().collect()
 }
 
 fn open_directory(root: &Path, relative: &str) -> Option<OwnedFd> {
@@ -159,6 +167,15 @@ mod tests {
     }
 
     #[test]
+    fn a_file_saved_on_windows_is_replaced_with_its_line_endings() {
+        let root = tempfile::tempdir().unwrap();
+        let file = root.path().join(LOCK_FILE);
+        fs::write(&file, "\u{feff}old\r\n").unwrap();
+        write(root.path(), "", &NEW).unwrap();
+        assert_eq!(fs::read_to_string(file).unwrap(), "new\r\n");
+    }
+
+    #[test]
     fn only_an_unchanged_file_in_the_working_tree_is_replaced() {
         let top = tempfile::tempdir().unwrap();
         let root = top.path().join("tree");
@@ -184,7 +201,7 @@ mod tests {
         write(&root, "app", &NEW).unwrap();
         let texts =
             ["app", "edited", "../outside"].map(|directory| fs::read_to_string(file(directory)).unwrap());
-        assert_eq!(texts, ["new", "mine", "old"]);
+        assert_eq!(texts, ["new\n", "mine", "old"]);
         assert_eq!(fs::read_dir(root.join("app")).unwrap().count(), 1);
     }
 }

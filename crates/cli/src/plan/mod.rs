@@ -13,9 +13,10 @@ use client::Decision;
 use lifecycle::State;
 use lifecycle::upgrade::UpgradeReport;
 use serde_json::json;
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::{Signal, SignalKind, signal};
 use wire::{ChangeRun, QueuedPlans, WorkingTreePlan};
 
+use self::edits::Edits;
 use self::tree::Tree;
 use crate::args::plan::PlanArgs;
 use crate::change::{follow, show};
@@ -29,32 +30,47 @@ use crate::terminal::line;
 /// The most workspaces that the first line names.
 const MAX_NAMED: usize = 10;
 
+/// The signals that cancel the plans.
+struct Interrupts([Signal; 2]);
+
+impl Interrupts {
+    async fn recv(&mut self) {
+        let [one, other] = &mut self.0;
+        tokio::select! {
+            _ = one.recv() => {}
+            _ = other.recv() => {}
+        }
+    }
+}
+
 pub(crate) async fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     let view = View::of(&args.view)?;
     args.rehearsal.generate_config_out.as_deref().map(generated::check).transpose()?;
     let tree = Tree::find()?;
     let request = request(args, &tree, context).await?;
-    let mut interrupts = signal(SignalKind::interrupt())
-        .map_err(|error| Failure::Local(format!("can't handle Ctrl-C: {error}")))?;
+    // A script's timeout sends the second signal.
+    let [interrupts, terminations] = [SignalKind::interrupt(), SignalKind::terminate()]
+        .map(|kind| signal(kind).map_err(|error| Failure::Local(format!("can't handle signals: {error}"))));
+    let mut interrupts = Interrupts([interrupts?, terminations?]);
     // The first Ctrl-C waits for the reply, which names the plans to cancel.
     let mut queueing = std::pin::pin!(context.client.plan_working_tree(&request));
     let mut is_interrupted = false;
     let queued = loop {
         tokio::select! {
             queued = &mut queueing => break queued?,
-            _ = interrupts.recv() => if std::mem::replace(&mut is_interrupted, true) { return Ok(Exit::Interrupted) },
+            () = interrupts.recv() => if std::mem::replace(&mut is_interrupted, true) { return Ok(Exit::Interrupted) },
         }
     };
     announce(args, &queued, context.output)?;
     if !is_interrupted {
         tokio::select! {
             exit = Box::pin(review(args, &view, &tree, &queued, context)) => return exit,
-            _ = interrupts.recv() => {}
+            () = interrupts.recv() => {}
         }
     }
     tokio::select! {
         canceled = cancel(&queued, context) => canceled?,
-        _ = interrupts.recv() => {}
+        () = interrupts.recv() => {}
     }
     Ok(Exit::Interrupted)
 }
@@ -72,10 +88,15 @@ pub(crate) fn unambiguous(failure: Failure, args: &PlanArgs) -> Failure {
 
 async fn request(args: &PlanArgs, tree: &Tree, context: &Context) -> Result<WorkingTreePlan, Failure> {
     let parents = tree.parents(&context.client).await?;
-    let files = edits::since(tree, parents.first().map_or("HEAD", String::as_str))?;
+    let Edits { files, untracked } = edits::since(tree, parents.first().map_or("HEAD", String::as_str))?;
+    if !untracked.is_empty() && !context.output.json {
+        let names = text::some_listed(&untracked, MAX_NAMED, "and");
+        context.output.note(&line(&format!("sending what git neither tracks nor ignores: {names}")));
+    }
     Ok(WorkingTreePlan {
         remotes: tree.remotes.clone(),
         parents,
+        branch: tree.branch(),
         files,
         workspaces: args.workspaces.clone(),
         upgrade: args.rehearsal.upgrade(),
@@ -134,7 +155,9 @@ async fn review(
     let output = context.output;
     let Some(id) = &queued.change else {
         if output.json {
-            output.document(&json!({ "event": "review", "runs": [], "errors": [] }), true)?;
+            let edits = ::review::edits::Edits::default();
+            let review = json!({ "event": "review", "runs": [], "edits": edits, "errors": [], "skipped": snake_case(&queued.skipped), "notes": queued.notes });
+            output.document(&review, true)?;
         }
         rehearsal::check_names(&args.rehearsal, queued, &rehearsal::Reports::new())?;
         if args.rehearsal.generate_config_out.is_some() {
@@ -156,6 +179,8 @@ async fn review(
         let mut document = snake_case(&change);
         document["event"] = "review".into();
         document["errors"] = json!(errors);
+        document["skipped"] = snake_case(&queued.skipped);
+        document["notes"] = json!(queued.notes);
         if args.rehearsal.upgrade.is_some() {
             let of = |(workspace, report): (&String, &UpgradeReport)| json!({ "workspace": workspace, "providers": report.providers });
             document["upgrades"] = reports.iter().map(of).collect();
@@ -186,8 +211,9 @@ async fn cancel(queued: &QueuedPlans, Context { client, output }: &Context) -> R
     if runs.is_empty() {
         return Ok(());
     }
-    let results =
-        client.decide_change(id, Decision::Cancel, &runs, Some("Interrupted with Ctrl-C"), |_| ()).await?;
+    let results = client
+        .decide_change(id, Decision::Cancel, &runs, Some("`signalbox plan` was interrupted"), |_| ())
+        .await?;
     let canceled = results.iter().filter(|result| result.error.is_none()).count();
     output.note(&format!("canceled {}", text::count(canceled, "plan")));
     if let Some(error) = results.iter().find_map(|result| result.error.as_ref()) {

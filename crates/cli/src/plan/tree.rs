@@ -49,6 +49,13 @@ impl Tree {
         split(run(self.git(), arguments, &[])?, '\n')
     }
 
+    /// The branch that the current one tracks, or else its own name. `None` on a detached commit.
+    pub(super) fn branch(&self) -> Option<String> {
+        let own = self.lines(&["symbolic-ref", "--quiet", "--short", "HEAD"]).ok()?.pop()?;
+        let tracked = self.lines(&["config", &format!("branch.{own}.merge")]).unwrap_or_default().pop();
+        Some(tracked.and_then(|name| Some(name.strip_prefix("refs/heads/")?.to_owned())).unwrap_or(own))
+    }
+
     /// The newest ancestors that the daemon has, newest first. There are several after a merge that is not pushed.
     pub(super) async fn parents(&self, client: &Client) -> Result<Vec<String>, Failure> {
         for count in [RECENT_COMMITS, CommitQuery::MAX_COMMITS] {

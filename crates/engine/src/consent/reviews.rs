@@ -231,7 +231,7 @@ fn audit_event(run: &Run, review: &Review) -> AuditEvent {
         action: "run.review".to_owned(),
         target: run.id.to_string(),
         facts: [("pull-requests".to_owned(), Vec::from_iter(review.numbers.iter().copied()).into())].into(),
-        resources: vec![AuditResource::new(&run.id.to_string())],
+        resources: vec![AuditResource::new(run.id.to_string())],
         ..AuditEvent::default()
     }
 }

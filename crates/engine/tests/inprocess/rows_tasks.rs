@@ -58,10 +58,11 @@ fn wait_for_request(daemon: &TestDaemon, run: RunId, stage: TaskStage, name: &st
 }
 
 fn send_callback(daemon: &TestDaemon, result: &Object<TaskResult>, status: TaskStatus, message: &str) {
-    let answer = RunTaskCallback { status, message: Some(message.to_owned()), details: None };
-    daemon
-        .wait("an answer", Admin::new(daemon.engine().clone()).record_task_callback(result, answer))
-        .unwrap();
+    let answer =
+        RunTaskCallback { status, message: Some(message.to_owned()), details: None, outcomes: Vec::new() };
+    let run = daemon.wait("the run", daemon.store().run(result.parent.parse().unwrap())).unwrap();
+    let admin = Admin::new(daemon.engine().clone());
+    daemon.wait("an answer", admin.record_task_callback(&run, result, answer)).unwrap();
 }
 
 #[test]

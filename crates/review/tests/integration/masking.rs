@@ -194,7 +194,10 @@ proptest! {
 #[test]
 fn comment_has_the_values_of_a_recorded_plan() {
     let comment = comment(diff(&FILES["terraform/tag-and-open-database/prod.json"], &[]));
-    assert!(comment.contains("0.0.0.0/0") && comment.contains("+   tags_all.Team = \"payments\""), "{comment}");
+    assert!(
+        comment.contains("0.0.0.0/0") && comment.contains("+   tags_all.Team = \"payments\""),
+        "{comment}"
+    );
 }
 
 #[test]

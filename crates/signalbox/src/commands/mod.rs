@@ -64,6 +64,11 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             if error.use_stderr() && arguments.windows(2).any(|words| words == ["sentinel", "apply"]) {
                 return Exit::NotEvaluated.into();
             }
+            // With this flag, it means changes.
+            let is_detailed = |word: &OsString| word == "--detailed-exitcode" || word == "-detailed-exitcode";
+            if error.use_stderr() && arguments.iter().any(is_detailed) {
+                return Exit::Errored.into();
+            }
             return u8::try_from(error.exit_code()).map_or(ExitCode::FAILURE, ExitCode::from);
         }
     };

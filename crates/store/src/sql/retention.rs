@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use lifecycle::retention::{RetainedItem, Retention, RetentionLimit, expired};
-use lifecycle::{Facts, Stage, State};
+use lifecycle::{Facts, RunCause, Stage, State};
 
 use super::configurations::CURRENT;
 use super::read::{Record, time};
@@ -14,8 +14,8 @@ use crate::Error;
 use crate::db::{Db, Row, Statement, query};
 use crate::record::Run;
 
-/// How many drift checks of a workspace are kept.
-const DRIFT_CHECKS: usize = 20;
+/// How many drift checks of a workspace are kept, and how many plans of working trees.
+const SEPARATE_RUNS: usize = 20;
 
 /// How far later work looks back through the runs of a workspace.
 const RECENT_RUNS: i64 = 50;
@@ -42,14 +42,16 @@ pub(crate) async fn expired_runs(
          FROM runs r WHERE r.workspace = $1 ORDER BY r.seq DESC",
     );
     let rows = Statement::new(select).bind(workspace.to_string()).fetch_all(db).await?;
-    // Drift checks are counted separately, so that they never displace other runs.
-    let is_check = |row: &Row| {
-        let facts = Record::new(row).and_then(|record| record.json::<Facts>("facts"));
-        facts.is_ok_and(|facts| facts.cause.is_assessment())
-    };
-    let (checks, others): (Vec<_>, Vec<_>) = rows.into_iter().partition(is_check);
-    let mut expired =
-        expired_ids(&checks, RetentionLimit { newest: keep.newest.min(DRIFT_CHECKS), ..keep }, now)?;
+    // Drift checks and the plans of working trees are counted separately, so that they never displace other runs.
+    let cause =
+        |row: &Row| Some(Record::new(row).and_then(|record| record.json::<Facts>("facts")).ok()?.cause);
+    let (checks, others): (Vec<_>, Vec<_>) =
+        rows.into_iter().partition(|row| cause(row).is_some_and(RunCause::is_assessment));
+    let (trials, others): (Vec<_>, Vec<_>) =
+        others.into_iter().partition(|row| cause(row) == Some(RunCause::WorkingTree));
+    let few = RetentionLimit { newest: keep.newest.min(SEPARATE_RUNS), ..keep };
+    let mut expired = expired_ids(&checks, few, now)?;
+    expired.extend(expired_ids::<RunId>(&trials, few, now)?);
     expired.extend(expired_ids::<RunId>(&others, keep, now)?);
     if !expired.is_empty() && keep != Retention::DELETED.runs {
         let needed = since_last_success(db, workspace).await?;

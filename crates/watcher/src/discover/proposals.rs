@@ -241,9 +241,13 @@ impl<'a> Proposer<'a> {
                     continue;
                 }
                 _ => {
-                    warnings.push(note(format!(
-                        "it becomes the workspace {name} with the merge, and is planned then"
-                    )));
+                    // The name can be that of a block whose workspaces the author of a working tree may not read.
+                    let new = if candidate.provenance.is_some() {
+                        format!("the workspace {name}")
+                    } else {
+                        "a workspace".to_owned()
+                    };
+                    warnings.push(note(format!("it becomes {new} with the merge, and is planned then")));
                     continue;
                 }
             };

@@ -39,6 +39,8 @@ pub struct WorkingTree {
     pub remotes: Vec<String>,
     /// The commits that it builds on.
     pub parents: Vec<String>,
+    /// The branch that it is on, as the repository calls it.
+    pub branch: Option<String>,
     /// How it differs from the first of them, by path.
     pub edits: Vec<(String, Edit)>,
 }
@@ -136,7 +138,9 @@ impl Watcher {
             let mut due = Vec::new();
             for visible in &all {
                 let head = visible.repository.live.mirror.import(&script).await.map_err(Error::from)?;
-                let selected = select(&self.context, visible, &head, selection, usage.as_ref()).await?;
+                let selected =
+                    select(&self.context, visible, &head, tree.branch.as_deref(), selection, usage.as_ref())
+                        .await?;
                 due.extend(selected.chosen.into_iter().map(|chosen| (visible, head.clone(), chosen)));
                 changed.extend(selected.changed);
                 found.skipped.extend(selected.skipped);

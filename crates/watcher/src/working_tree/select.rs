@@ -70,11 +70,12 @@ struct Target<'v> {
     followers: Vec<(&'v Watch, &'v Workspace)>,
 }
 
-/// `head` is the commit that has the working tree.
+/// `head` is the commit that has the working tree, which is on the branch `own`.
 pub(super) async fn select<'v>(
     context: &WatcherPort,
     visible: &'v Visible<'_>,
     head: &str,
+    own: Option<&str>,
     selection: &Selection,
     usage: Option<&Usage>,
 ) -> Result<Selected<'v>, Refusal> {
@@ -99,7 +100,7 @@ pub(super) async fn select<'v>(
     }
     let mut targets = Vec::from_iter(targets.into_values());
     if !is_named && targets.len() > 1 {
-        let others = keep_nearest(visible, head, &mut targets).await.map_err(Error::from)?;
+        let others = keep_nearest(visible, head, own, &mut targets).await.map_err(Error::from)?;
         selected.notes.extend((!others.is_empty()).then(|| {
             let others = text::some_listed(&others, 5, "or");
             format!("the workspaces that follow {others} are planned only if you name them")
@@ -111,17 +112,18 @@ pub(super) async fn select<'v>(
     Ok(selected)
 }
 
-/// A pull request has one target. Keeps the branches that the work most likely started from, and returns the others.
+/// A pull request has one target. Keeps the branches that the work may have started from, and returns the others.
 async fn keep_nearest(
     visible: &Visible<'_>,
     head: &str,
+    own: Option<&str>,
     targets: &mut Vec<Target<'_>>,
 ) -> Result<Vec<String>, git_mirror::Error> {
     let mirror = &visible.repository.live.mirror;
     let mut distances = BTreeMap::new();
     for Target { branch, base, .. } in &*targets {
-        distances
-            .insert(branch.clone(), (mirror.distance(base, head).await?, mirror.distance(head, base).await?));
+        // How far a branch has moved on says nothing: a clone can be behind.
+        distances.insert(branch.clone(), (own != Some(branch), mirror.distance(base, head).await?));
     }
     let least = distances.values().min();
     let others = targets.extract_if(.., |target| distances.get(&target.branch) != least);

@@ -195,6 +195,7 @@ impl World {
         let tree = watcher::WorkingTree {
             remotes: vec!["git@forge.invalid:acme/infra.git".to_owned()],
             parents: vec![parent.hash()],
+            branch: None,
             edits: vec![("commit".to_owned(), watcher::Edit::Plain(head.hash().into_bytes()))],
         };
         let planned = self.request(|engine| async move {
