@@ -169,7 +169,7 @@ def test_what_cannot_work_is_explained(daemon, clone, tmp_path):
     assert "code.zip has changed, and is stored with Git LFS" in refusal(daemon, here)
     clone.git("clean", "-fd")
     clone.git("clone", clone.url, "nested")
-    assert "nested is a submodule" in refusal(daemon, here)
+    assert "nested is a nested repository" in refusal(daemon, here)
     shutil.rmtree(here / "nested")
 
     theirs = clone.push({"envs/dev/main.tf": root("theirs")})

@@ -79,7 +79,8 @@ def test_a_comment_shows_the_dangerous_edit_the_failed_check_and_who_must_act(
     number = repository.open("handover", "Hand the shop over to the payments team")
     await_status(repository, head, "failure", description="The hook scan failed")
     comment = await_comment(repository.comments, number, "107 to change, 0 to destroy.** ❌ Needs a fix")
-    assert comment.index("0.0.0.0/0") < comment.index("payments") and SECRET_MARKER not in comment
+    assert comment.index("0.0.0.0/0") < comment.index("payments")
+    assert SECRET_MARKER not in comment
     assert f"/src/commit/{head}/envs/prod/main.tf#L3" in comment
 
     browser.open(f"{repository.gitea.url}/user/login")
@@ -133,7 +134,8 @@ def test_values_follow_the_visibility_of_the_repository_and_each_workspaces_choi
 
 
 def test_values_and_errors_lack_the_secrets_that_a_weaker_plan_does_not_know(daemon, forge):
-    weaker = 'push = true\npull_requests {\ncomment = "values"\nsensitive_environment = { KEY = "weak-Key-5150" }\n}'
+    environment = 'sensitive_environment = { KEY = "weak-Key-5150" }'
+    weaker = f'push = true\npull_requests {{\ncomment = "values"\n{environment}\n}}'
     watch(daemon, "prod", forge.clone_url, weaker, sensitive_environment={"KEY": "real-Key-8086"})
     start(daemon, forge.connection())
     number, head = forge.open("topic", {"envs/prod/main.tf": root("a real-Key-8086 b weak-Key-5150 c")})

@@ -100,6 +100,7 @@ macro_rules! conformance_of {
                 workspace_reports_newest_state;
             retention:
                 expiry_deletes_records_and_frees_blobs
+                plans_of_working_trees_displace_no_other_run
                 expiry_retains_what_later_runs_read
                 waivers_last_as_long_as_their_run
                 active_runs_and_current_state_never_expire

@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use lifecycle::id::{ConfigurationVersionId, StateVersionId};
 use lifecycle::retention::{Retention, RetentionLimit};
-use lifecycle::{Backing, BackingChange, Event, Facts};
+use lifecycle::{Backing, BackingChange, Event, Facts, RunCause};
 use store::{
     ConfigurationPurpose, ConfigurationResult, Digest, Error, NewConfigurationVersion, NewRun,
     NewStateVersion, PageRequest, Run, RunFilter, RunUpdate, RunWrite, StateMeta, Store, Waived, Waiver,
@@ -80,6 +80,19 @@ async fn expire(store: &Store, workspace: &Workspace, retention: Retention, day:
 /// Returns a time past the garbage collection grace period.
 fn later() -> SystemTime {
     SystemTime::now() + Duration::from_secs(25 * 60 * 60)
+}
+
+pub(crate) async fn plans_of_working_trees_displace_no_other_run(store: Store) {
+    let network = workspace(&store, "network").await;
+    let (oldest, _) = ended_on(&store, &network, 0).await;
+    ended_on(&store, &network, 1).await;
+    let facts = Facts { cause: RunCause::WorkingTree, plan_only: true, ..Facts::default() };
+    for _ in 0..25 {
+        let run = store.create_run(new_run(&network, facts)).await.unwrap();
+        through(&store, &run, &[Event::Start, Event::Launch, super::UNCHANGED]).await;
+    }
+    assert_eq!(expire(&store, &network, retain_newest(22, 1), 60).await, (5, 0));
+    assert!(store.run(oldest.id).await.is_ok());
 }
 
 pub(crate) async fn expiry_deletes_records_and_frees_blobs(store: Store) {
