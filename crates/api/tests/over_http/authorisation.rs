@@ -323,7 +323,7 @@ async fn audited_operations_fail_without_audit_entry() {
             refused.push(format!("{} {name}", status.as_u16()));
         }
     }
-    assert!(refused.len() < 46, "the fixtures let too few operations succeed: {refused:#?}");
+    assert!(refused.len() < 47, "the fixtures let too few operations succeed: {refused:#?}");
 }
 
 #[tokio::test]

@@ -132,7 +132,7 @@ mod tests {
     #[test]
     fn terraform_subcommands_get_suggestions() {
         for (typed, meant) in [
-            ("plan net", "use `signalbox run start net --plan-only --follow`"),
+            ("run plan net", "use `signalbox run start net --plan-only --follow`"),
             ("apply", "use `signalbox run start WORKSPACE --follow`"),
             ("--json apply -auto-approve net", "use `signalbox run start net --follow`"),
             ("run apply run-1", "use `signalbox run confirm run-1`"),

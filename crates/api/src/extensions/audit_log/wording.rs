@@ -19,6 +19,7 @@ const ACTIONS: &[(&str, AuditTopic, &str)] = &[
     ("POST runs/actions/withdraw", Approvals, "withdrew their confirmation of {run}[ in {ws}]"),
     ("POST vcs/approve", Approvals, "approved an untrusted pull request for a plan[ in {ws}]"),
     ("POST vcs/plan", Runs, "asked for a plan of a pull request[ in {ws}]"),
+    ("POST organizations/working-tree/plans", Runs, "planned the edits of a working tree"),
     ("POST vcs/sync", Runs, "had the repositories polled"),
     ("POST runs", Runs, "queued {run}[ in {ws}]"),
     ("POST runs/actions/discard", Runs, "discarded {run}[ in {ws}]"),
