@@ -125,7 +125,7 @@ async fn soft_mandatory_failure_can_be_overridden() {
         String::from_utf8_lossy(&output.stdout).into_owned()
     };
     let text = show(&[]);
-    assert!(text.contains("set/one  failed (soft-mandatory)  Nobody gets through."), "{text}");
+    assert!(text.contains("set/one  failed (soft-mandatory)  policy\n    Nobody gets through."), "{text}");
     let json: serde_json::Value = serde_json::from_str(&show(&["--json"])).unwrap();
     let policy = &json["policy_checks"][0]["sets"][0]["policies"][0];
     assert_eq!(

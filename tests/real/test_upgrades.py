@@ -19,7 +19,7 @@ from harness.util import write_files
 GUIDE = "guides/upgrade-providers.md"
 SECRET = "a-secret-of-the-workspace"
 LOCK = ".terraform.lock.hcl"
-(RAISED,) = blocks(GUIDE, "hcl")
+(RAISED,) = blocks(GUIDE, "terraform")
 SHARED = {"modules/pet/versions.tf": RAISED.replace("4.0", "3.0"), "modules/pet/main.tf": ""}
 PET = 'module "pet" { source = "../modules/pet" }\nresource "random_pet" "this" {}\n'
 NULL = 'resource "null_resource" "this" {}\n'

@@ -43,13 +43,12 @@ async fn message_has_the_masked_error_of_each_stage() {
         .workspace_with("apply", LEAKY_APPLY, |apply| apply.with(WITH_SECRET))
         .workspace_with("late", terraform::SIMPLE, |late| late.with(&hook("after_apply", "exit 7")))
         .start();
-    let stars = "*".repeat(SECRET.len());
     let expected = [
         (
             "plan",
             vec![
                 "plan exited with 1: Resource precondition failed, on main.tf line".to_owned(),
-                format!("{MARKUP} {stars}"),
+                format!("{MARKUP} ****"),
             ],
         ),
         ("hook", ["before_plan", "exited with 7", "No cake"].map(str::to_owned).into()),
@@ -58,7 +57,7 @@ async fn message_has_the_masked_error_of_each_stage() {
             "apply",
             vec![
                 "apply exited with 1: local-exec provisioner error".to_owned(),
-                format!("\n500\nrefused {stars}\n"),
+                "\n500\nrefused ****\n".to_owned(),
             ],
         ),
         ("late", vec!["the apply succeeded, but".to_owned()]),
@@ -97,8 +96,7 @@ async fn run_tasks_message_is_masked_with_secrets_that_end_with_the_run() {
     restart_after_the_pause(&mut world, &slack).await;
 
     let message = slack.shows(1).await.remove(0);
-    let masked = format!("found {} and {}", "*".repeat(OWN_SECRET.len()), "*".repeat(SECRET.len()));
-    assert!(message.contains(&format!("the run task costs objects: {masked}\n")), "{message}");
+    assert!(message.contains("the run task costs objects: found **** and ****\n"), "{message}");
 }
 
 #[tokio::test]
