@@ -273,7 +273,7 @@ def test_untracked_files_are_named_and_cannot_be_downloaded(daemon, clone):
     write_files(clone.directory, EDITED | {".env": "PASSWORD=hunter2\n"})
     assert "neither tracks nor ignores: .env" in daemon.cli("plan", cwd=clone.directory).stderr
     download = f"runs/{runs(daemon, 'dev')[0]['id']}/configuration-version/download"
-    assert "a user's working tree" in daemon.cli("api", download, status=1).stderr
+    assert "a user's working tree" in daemon.cli("api", download, status=1).stdout
 
 
 @pytest.mark.parametrize("interrupt", [signal.SIGINT, signal.SIGTERM])
