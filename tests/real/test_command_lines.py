@@ -5,6 +5,7 @@ configuration uses a variable wherever its engine allows one, so a missing `-var
 """
 
 import tempfile
+import uuid
 from collections.abc import Callable
 from contextlib import closing
 from dataclasses import dataclass, field
@@ -259,7 +260,9 @@ def first_state(series: str) -> dict:
         common | {"name": "kept", "instances": [instance]},
         common | {"name": "broken", "instances": [instance | {"status": "tainted"}]},
     ]
-    return {"version": 4, "terraform_version": "1.3.0", "serial": 1, "lineage": "a", "resources": resources}
+    # Workspaces with one lineage would wait for a confirmation.
+    header = {"version": 4, "terraform_version": "1.3.0", "serial": 1, "lineage": str(uuid.uuid4())}
+    return header | {"resources": resources}
 
 
 def resources_in(state: dict) -> set[str]:

@@ -52,7 +52,7 @@ pub(super) fn steps(
         engine_version: engine.version.map(|version| format!("{} v{version}", engine.engine.title())),
         engine: engine.program,
         allows_mocks: plan.allows_mock_outputs,
-        destroys: plan.arguments.iter().any(|argument| argument == "-destroy"),
+        destroys: plan.is_destroy,
         is_single: plan.is_single,
         // A workspace with its own `PATH` must not choose a program that runs without isolation.
         is_version_supported: stages.environment.get("PATH") == Some(&runner.host().path)
