@@ -1,4 +1,4 @@
-//! The audit log's entries for the config file (docs/operations/authentication.md).
+//! The audit log's entries for the config file (docs/operations/audit-log.md).
 
 use config::Config;
 use config::diff::{Action, BlockChange, Checksums, SettingChange};

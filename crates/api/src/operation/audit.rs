@@ -1,4 +1,4 @@
-//! Audit logging of API operations (docs/operations/authentication.md).
+//! Audit logging of API operations (docs/operations/audit-log.md).
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;

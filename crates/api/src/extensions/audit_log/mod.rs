@@ -1,4 +1,4 @@
-//! Exports the audit log as JSON lines (docs/operations/authentication.md).
+//! Exports the audit log as JSON lines (docs/operations/audit-log.md).
 
 mod entries;
 pub(super) mod search;
