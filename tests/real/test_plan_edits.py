@@ -157,6 +157,15 @@ def test_only_what_git_would_commit_is_sent(daemon, clone, tmp_path):
     assert len(runs(daemon, "dev")) == 1
 
 
+def test_what_terraformignore_lists_is_not_sent(daemon, clone):
+    listing = 'output "files" { value = fileset(path.module, "**/*.txt") }\n'
+    start(daemon, clone, {"envs/dev/main.tf": listing, "envs/dev/notes.md": ""}, ["dev"])
+    too_big = "x" * (9 << 20)
+    edits = {"envs/dev/notes.md": too_big, "envs/dev/local/key.txt": too_big, "envs/dev/[new].txt": ""}
+    write_files(clone.directory, edits | {".terraformignore": ".*\n*.md\nlocal/\n"})
+    assert outputs(daemon, plan(daemon, clone.directory)[1]) == {"files": ["[new].txt"]}
+
+
 def test_what_cannot_work_is_explained(daemon, clone, tmp_path):
     start(daemon, clone, monorepo("dev") | {".gitattributes": "*.zip filter=lfs\n"}, ["dev"])
     here, base = clone.directory, clone.git("rev-parse", "HEAD")

@@ -38,6 +38,14 @@ pub(crate) fn open(path: &Path) -> Result<OwnedFd, Error> {
     })
 }
 
+/// Reads the `.terraformignore` of the directory at `path`, if any.
+///
+/// # Errors
+/// If the directory or that file cannot be read, or a pattern is invalid.
+pub fn ignore_rules_in(path: &Path) -> Result<IgnoreRules, Error> {
+    ignore_rules(&open(path)?)
+}
+
 /// Reads the directory's `.terraformignore`, if any.
 pub(crate) fn ignore_rules(directory: &OwnedFd) -> Result<IgnoreRules, Error> {
     let name = Path::new(ignore::FILE_NAME);

@@ -29,9 +29,9 @@ pub(crate) enum Verdict {
     ExcludeButDescend,
 }
 
-/// The parsed rules, in file order.
+/// The rules of a `.terraformignore`, in file order.
 #[derive(Debug, Default)]
-pub(crate) struct IgnoreRules(Vec<Rule>);
+pub struct IgnoreRules(Vec<Rule>);
 
 #[derive(Debug)]
 struct Rule {
@@ -75,6 +75,15 @@ impl IgnoreRules {
             }))
         });
         rules.collect::<Result<_, _>>().map(Self)
+    }
+
+    /// Whether a run never gets this file, and does not depend on it. Its path is relative to the source root.
+    pub fn excludes_file(&self, path: &Path) -> bool {
+        let mut directories = path.ancestors().skip(1).filter(|directory| !directory.as_os_str().is_empty());
+        // The rules have their effect even if they list their own file.
+        path != FILE_NAME
+            && (directories.any(|directory| self.verdict(directory, true) == Verdict::Exclude)
+                || self.verdict(path, false) != Verdict::Include)
     }
 
     /// Decides whether to include `path`, which is relative to the source root.
@@ -129,15 +138,7 @@ mod tests {
     use super::*;
 
     fn is_included(rules: &str, path: &str) -> bool {
-        let rules = IgnoreRules::parse(rules).unwrap();
-        // Like a directory walk, skip fully excluded directories.
-        let path = Path::new(path);
-        let entered = path
-            .ancestors()
-            .skip(1)
-            .filter(|ancestor| !ancestor.as_os_str().is_empty())
-            .all(|ancestor| rules.verdict(ancestor, true) != Verdict::Exclude);
-        entered && rules.verdict(path, false) == Verdict::Include
+        !IgnoreRules::parse(rules).unwrap().excludes_file(Path::new(path))
     }
 
     #[test]
@@ -145,6 +146,7 @@ mod tests {
         let table = [
             ("", "a", true),
             ("# a\n\n  \n", "a", true),
+            ("*", ".terraformignore", true),
             ("*.log", "a.log", false),
             ("*.log", "d/e/a.log", false),
             ("*.log", "a.log.tf", true),

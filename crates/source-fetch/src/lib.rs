@@ -61,11 +61,13 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
 
+pub use directory::ignore_rules_in;
 pub use error::{Error, Kind, Placeholder};
 pub use evidence::terraform_workspace_of;
 pub use existing_state::{ExistingState, MigrationAdvice};
 pub use fetch::fetch;
 pub use git::reference_error;
+pub use ignore::IgnoreRules;
 pub use module_calls::may_download_modules;
 pub use module_files::{Dialect, in_merge_order, is_override, terraform_files};
 pub use own_data::{find_own_data, is_own_data};

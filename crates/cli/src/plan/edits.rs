@@ -29,15 +29,21 @@ pub(super) struct Edits {
 }
 
 /// The files that differ from the commit `parent`, whether they are committed, staged, unstaged or untracked.
+/// Those that `.gitignore` or `.terraformignore` lists stay on this machine.
 pub(super) fn since(tree: &Tree, parent: &str) -> Result<Edits, Failure> {
     let scratch = Scratch::new(tree)?;
     scratch.refuse_unfinished_work()?;
+    let ignored =
+        source_fetch::ignore_rules_in(&tree.root).map_err(|error| Failure::Local(error.to_string()))?;
+    let is_sent = |path: &str| !ignored.excludes_file(Path::new(path));
+    let mut untracked = scratch.fields(&["ls-files", "-z", "--others", "--exclude-standard"], "")?;
+    untracked.retain(|path| is_sent(path));
     // Git would first compress them, such as the providers in a `.terraform` that is not ignored.
-    let untracked = scratch.fields(&["ls-files", "-z", "--others", "--exclude-standard"], "")?;
     let size = |path: &String| fs::symlink_metadata(tree.root.join(path)).map_or(0, |about| about.len());
     check_limits(untracked.iter().map(|path| (size(path), path.as_str())).collect())?;
-    scratch.run(&["add", "--all"], "")?;
-    let differences = scratch.differences(&["diff-index", "--cached", parent])?;
+    scratch.add(&untracked)?;
+    let mut differences = scratch.differences(&["diff-index", "--cached", parent])?;
+    differences.retain(|one| is_sent(&one.path));
     let written =
         Vec::from_iter(differences.iter().filter_map(|one| Some((one.path.as_str(), &one.now.as_ref()?.1))));
     scratch.refuse_large_file_storage(written.iter().map(|(path, _)| *path))?;
@@ -86,7 +92,7 @@ fn check_limits(mut files: Vec<(u64, &str)>) -> Result<(), Failure> {
             text::count(WorkingTreePlan::MAX_FILES, "file"),
             largest.join(", ")
         ),
-        "add what Terraform does not need to .gitignore, or push the large files to a branch first",
+        "add what Terraform does not need to .gitignore or .terraformignore, or push the large files to a branch first",
     ))
 }
 
@@ -131,6 +137,17 @@ impl<'t> Scratch<'t> {
 
     fn fields(&self, arguments: &[&str], input: &str) -> Result<Vec<String>, Failure> {
         split(self.run(arguments, input)?, '\0')
+    }
+
+    /// Stages the edits of tracked files, and these untracked ones.
+    fn add(&self, untracked: &[String]) -> Result<(), Failure> {
+        self.run(&["add", "--update"], "")?;
+        if !untracked.is_empty() {
+            let command =
+                ["--literal-pathspecs", "add", "--sparse", "--pathspec-from-file=-", "--pathspec-file-nul"];
+            self.run(&command, &untracked.join("\0"))?;
+        }
+        Ok(())
     }
 
     /// What a diff command lists. A submodule among it is refused.
