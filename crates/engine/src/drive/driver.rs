@@ -133,6 +133,11 @@ impl Driver {
         self.context.authz.reload_if_stale().await?;
         let run = self.context.store.run(self.run).await?;
         self.stalls.publish(&self.context, &run).await;
+        // The user's cancel follows the repair. If the run ended before it, nothing would record that a user had stopped it.
+        let is_canceled = run.state.execution().is_some_and(|(_, requested)| requested != Execution::Running);
+        if run.damaged.is_some() && !is_canceled && !run.state.is_final() {
+            return Ok(Next::Wait);
+        }
         if let (Some(words), Mode::Normal) = (&run.damaged, &self.mode) {
             self.mode = Mode::LastResort { reason: words.clone() };
         }
