@@ -38,6 +38,10 @@ impl Authorizer {
             {
                 return OrganizationPermissionSet::OWNER;
             }
+            // Like the audit log, an auditor covers every organization.
+            Principal::User(user) if self.is_auditor(user) => {
+                OrganizationPermissionSet::MEMBER | OrganizationPermissionSet::AUDIT
+            }
             Principal::User(user) => {
                 let mut invited = self.handles(user).filter_map(|handle| self.grants().members.get(handle));
                 let is_member = is_file || invited.any(|of| of.contains(&organization));

@@ -59,6 +59,8 @@ impl Authorizer {
             in_config_file: true,
             permissions: if is_owners {
                 OrganizationPermissionSet::OWNER
+            } else if self.config.teams.get(name).is_some_and(|team| team.auditor) {
+                OrganizationPermissionSet::MEMBER | OrganizationPermissionSet::AUDIT
             } else {
                 OrganizationPermissionSet::MEMBER
             },
@@ -102,6 +104,12 @@ impl Authorizer {
     pub fn is_in_any(&self, user: &str, teams: &[String]) -> bool {
         let mut own = self.config.teams(user).chain(self.oidc_teams(user));
         self.has_access(user) && own.any(|own| teams.iter().any(|team| team == own))
+    }
+
+    /// Whether a team of the config file makes the user an auditor.
+    pub(crate) fn is_auditor(&self, user: &str) -> bool {
+        let mut own = self.config.teams(user).chain(self.oidc_teams(user));
+        own.any(|name| self.config.teams.get(name).is_some_and(|team| team.auditor))
     }
 
     /// The teams of the config file that the user is in only through their groups.

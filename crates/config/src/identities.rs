@@ -44,6 +44,8 @@ pub struct TeamConfig {
     pub members: Vec<String>,
     /// Users who sign in with one of these groups are members too.
     pub oidc_groups: Vec<String>,
+    /// Whether its members read the audit log, and the runs of every workspace.
+    pub auditor: bool,
     /// The location of the block's header.
     pub defined_at: DefinedAt,
 }

@@ -386,6 +386,11 @@ pub(crate) const TEAM: Schema = Schema {
             "none",
             "[Groups](../operations/authentication.md#map-groups-to-teams) whose users are members",
         ),
+        entry("auditor", "true").doc(
+            "bool",
+            "`false`",
+            "Its members [read the audit log and the runs](../guides/audit-evidence.md) of every workspace",
+        ),
     ],
     blocks: &[],
 };

@@ -206,6 +206,8 @@ bitflags! {
         const MANAGE_PROVIDERS = 1 << 18;
         /// Delegate policy overrides. Stored for client compatibility; has no effect.
         const DELEGATE_POLICY_OVERRIDES = 1 << 19;
+        /// Read the audit log, and the runs of every workspace. Only the config file grants it.
+        const AUDIT = 1 << 20;
     }
 }
 
@@ -252,6 +254,7 @@ impl OrganizationPermissionSet {
         of(Self::READ_WORKSPACES | Self::READ_PROJECTS, WorkspacePermissionSet::READ)
             | of(Self::MANAGE_WORKSPACES | Self::MANAGE_PROJECTS, WorkspacePermissionSet::ADMIN)
             | of(Self::MANAGE_POLICY_OVERRIDES, WorkspacePermissionSet::OVERRIDE_POLICIES)
+            | of(Self::AUDIT, WorkspacePermissionSet::READ_RUNS)
     }
 
     /// Returns the implied permissions on every project.
@@ -272,6 +275,7 @@ impl OrganizationPermissionSet {
         let names: Vec<_> = names.map(|(name, _)| *name).collect();
         match names.as_slice() {
             _ if self.contains(Self::OWN) => "a member of the owners team".to_owned(),
+            _ if self.contains(Self::AUDIT) => "an owner or an auditor".to_owned(),
             [] => "a member of the organization".to_owned(),
             names => format!("a team with {} in the organization", names.join(" or ")),
         }

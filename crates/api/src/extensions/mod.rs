@@ -309,18 +309,18 @@ pub(crate) fn operations() -> Vec<Operation> {
             )
             .unaudited("changes nothing")
             .to(config_file::diff),
-        get("/api/signalbox/v1/audit-log", OrganizationPermissionSet::OWN)
+        get("/api/signalbox/v1/audit-log", OrganizationPermissionSet::AUDIT)
             .summary(
                 "Exports a page of the audit log as JSON lines, oldest first. An empty page marks the end.",
             )
             .parameters(&audit_log::PARAMETERS)
             .conflicts()
             .to(audit_log::export),
-        get("/api/signalbox/v1/audit-log/newest", OrganizationPermissionSet::OWN)
+        get("/api/signalbox/v1/audit-log/newest", OrganizationPermissionSet::AUDIT)
             .summary("Lists up to 100 entries of the audit log, newest first. An empty list marks the end.")
             .parameters(&audit_log::NEWEST_PARAMETERS)
             .to(audit_log::newest),
-        get("/api/signalbox/v1/audit-log/sentences", OrganizationPermissionSet::OWN)
+        get("/api/signalbox/v1/audit-log/sentences", OrganizationPermissionSet::AUDIT)
             .summary("Searches the audit log, and words up to 100 entries as sentences, newest first.")
             .parameters(&audit_log::search::PARAMETERS)
             .to(audit_log::search::list),

@@ -272,10 +272,11 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
             block.show("override_teams", override_teams);
         });
     }
-    for TeamConfig { name, members, oidc_groups, defined_at: _ } in teams.values() {
+    for TeamConfig { name, members, oidc_groups, auditor, defined_at: _ } in teams.values() {
         add(format!("team.{name}"), &|block| {
             block.show("members", members);
             block.show("oidc_groups", oidc_groups);
+            block.show("auditor", auditor.then_some(true));
         });
     }
     for AgentPoolConfig { name, tokens, kubernetes } in agent_pools.values() {

@@ -21,6 +21,7 @@ pub(crate) fn team(
 ) -> Option<TeamConfig> {
     let span = block.header();
     let fields = Fields::read(&block.body, format!("the team {}", quoted(name)), &span, &TEAM, context);
+    let auditor = fields.optional("auditor", context).unwrap_or(false);
     let groups = fields.optional::<List<String>>("oidc_groups", context);
     if let Some(node) = fields.node("oidc_groups").filter(|_| !has_oidc) {
         let issue = Issue::error(Code::InvalidValue, &node.span, "`oidc_groups` needs single sign-on");
@@ -47,7 +48,13 @@ pub(crate) fn team(
         }
     }
     let members = members.into_keys().collect();
-    Some(TeamConfig { name: name.to_owned(), members, oidc_groups, defined_at: context.defined_at(&span) })
+    Some(TeamConfig {
+        name: name.to_owned(),
+        members,
+        oidc_groups,
+        auditor,
+        defined_at: context.defined_at(&span),
+    })
 }
 
 /// Reports a reference to an undefined name.
