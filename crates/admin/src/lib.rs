@@ -125,6 +125,27 @@ impl Admin {
         }
     }
 
+    /// Keeps those of an organization's projects that the caller has access to, or sees a workspace of.
+    pub async fn readable_projects(
+        &self,
+        caller: Principal<'_>,
+        organization: OrganizationId,
+        mut projects: Vec<Object<Project>>,
+    ) -> Result<Vec<Object<Project>>, store::Error> {
+        let authorizer = self.engine.authorizer();
+        let is_granted = |project: &Object<Project>| {
+            authorizer
+                .project_permissions(caller, organization, project.id)
+                .contains(ProjectPermissionSet::READ)
+        };
+        if !projects.iter().all(is_granted) {
+            let entered =
+                self.store().projects_with_workspaces(&authorizer.visible(caller, organization)).await?;
+            projects.retain(|project| is_granted(project) || entered.contains(&project.id));
+        }
+        Ok(projects)
+    }
+
     /// Returns the project if the caller holds `needs` in it.
     ///
     /// # Errors
@@ -136,7 +157,12 @@ impl Admin {
         needs: ProjectPermissionSet,
     ) -> Result<Object<Project>, Refusal> {
         let project: Object<Project> = or_not_found(self.store().object(id).await, || id.described())?;
-        let permissions = self.engine.authorizer().project_permissions(caller, project.organization, id);
+        let mut permissions = self.engine.authorizer().project_permissions(caller, project.organization, id);
+        if permissions.is_empty()
+            && !self.readable_projects(caller, project.organization, vec![project.clone()]).await?.is_empty()
+        {
+            permissions = ProjectPermissionSet::READ;
+        }
         if permissions.contains(needs) {
             Ok(project)
         } else if permissions.contains(ProjectPermissionSet::READ) {

@@ -1,7 +1,7 @@
 //! Keeps a workspace from leaving its rules and freezes through local execution, which they cannot hold.
 
 use engine::Refusal;
-use lifecycle::id::OrganizationId;
+use lifecycle::controls::Target;
 use store::{ExecutionMode, Object, Project, Workspace};
 
 use crate::Admin;
@@ -13,8 +13,8 @@ impl Admin {
         pointer: &'static str,
     ) -> Result<(), Refusal> {
         let name = &workspace.name;
-        let is_bound = workspace.organization == OrganizationId::CONFIG_FILE;
-        let Some(control) = self.engine.control_left(name, None).filter(|_| is_bound) else { return Ok(()) };
+        let target = self.engine.authorizer().target(workspace);
+        let Some(control) = self.engine.control_left(&target, &Target::default()) else { return Ok(()) };
         let detail = format!(
             "local execution would take {name} out of {control}; an owner must first narrow or end that"
         );

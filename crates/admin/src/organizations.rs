@@ -5,6 +5,7 @@ use config::OWNERS;
 use engine::Refusal;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::ProjectPermissionSet;
+use lifecycle::controls::Target;
 use lifecycle::id::{OrganizationId, ProjectId};
 use store::{Object, Organization, Project, Team};
 
@@ -101,6 +102,20 @@ impl Admin {
             config.file.display()
         );
         Err(Refusal::Invalid { pointer: "", detail })
+    }
+
+    /// Checks that no freeze selects the project by its present name.
+    ///
+    /// # Errors
+    /// [`Refusal::Invalid`], naming the freeze, or the place of the project's block.
+    pub fn check_may_rename(&self, project: &Object<Project>) -> Result<(), Refusal> {
+        self.refuse_file_managed(project.id)?;
+        let projects = Vec::from_iter(self.engine.authorizer().project_name(project.id).map(str::to_owned));
+        let target = Target { names: Vec::new(), projects };
+        let Some(control) = self.engine.control_left(&target, &Target::default()) else { return Ok(()) };
+        let detail =
+            format!("a new name would take the project out of {control}; an owner must first end that");
+        Err(Refusal::Invalid { pointer: "/data/attributes/name", detail })
     }
 
     /// Deletes an empty project.

@@ -1,16 +1,22 @@
-//! API-managed tokens of users, teams, organizations and agent pools.
+//! API-managed tokens of users, bots, teams, organizations and agent pools.
 
-use authz::{KnownToken, Principal, new_token};
+use authz::{Bot, KnownToken, Principal, new_token};
 use engine::Refusal;
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, ToSpan as _};
+use jiff::{SignedDuration, Timestamp, ToSpan as _};
+use lifecycle::access::Action;
 use lifecycle::id::{OrganizationId, TokenId};
-use store::{AgentPool, Credential, Digest, Object, Token};
+use store::{AgentPool, Credential, Digest, Object, ObjectFilter, Project, Token};
 
-use crate::{Admin, or_not_found};
+use crate::{Admin, check_name, or_not_found};
 
 /// The default token lifetime, as in HCP Terraform. Config file tokens do not expire.
 const TOKEN_YEARS: i64 = 2;
+
+/// The default lifetime of a bot's token.
+const BOT_TERM: SignedDuration = SignedDuration::from_hours(30 * 24);
+/// The most projects and workspaces that a bot's token can name.
+const MAX_BOT_SCOPE: usize = 50;
 
 /// The options for a new token.
 #[derive(Debug, Clone, Default)]
@@ -61,7 +67,7 @@ impl Admin {
                     or_not_found(self.store().object(pool).await, || pool.described())?;
                 (pool.organization, pool.id.to_string())
             }
-            Principal::User(_) => (OrganizationId::CONFIG_FILE, Token::USERS.to_owned()),
+            Principal::User(_) | Principal::Bot(_) => (OrganizationId::CONFIG_FILE, Token::USERS.to_owned()),
             Principal::Run(_) | Principal::Task(..) => {
                 return Err(Refusal::not_found("an account that can have tokens".to_owned()));
             }
@@ -88,6 +94,49 @@ impl Admin {
         }
         tracing::info!(of = %made.data.who, by = caller.name(), "a token was created");
         Ok((made, secret))
+    }
+
+    /// Creates a token that reads the runs of these projects and workspaces for the caller. Its description is the bot's name.
+    ///
+    /// # Errors
+    /// [`Refusal::Invalid`] unless the caller is a user, and can read all that they name.
+    pub async fn create_bot_token(
+        &self,
+        caller: Principal<'_>,
+        organization: OrganizationId,
+        projects: &[String],
+        workspaces: &[String],
+        mut request: TokenRequest,
+    ) -> Result<(Object<Token>, String), Refusal> {
+        let invalid = |pointer, detail| Refusal::Invalid { pointer, detail };
+        let Principal::User(maker) = caller else {
+            return Err(invalid("", "a bot reads for a user, so create it with a user's token".to_owned()));
+        };
+        check_name(&request.description, 90)?;
+        if !(1..=MAX_BOT_SCOPE).contains(&(projects.len() + workspaces.len())) {
+            return Err(invalid(
+                "/projects",
+                format!("name between 1 and {MAX_BOT_SCOPE} projects or workspaces"),
+            ));
+        }
+        let unknown = |kind, name: &str| format!("there is no {kind} {name:.100?} that you can read");
+        let all: Vec<Object<Project>> =
+            self.store().all_matching(&ObjectFilter::within(organization)).await?;
+        let readable = self.readable_projects(caller, organization, all).await?;
+        let mut scope = Vec::new();
+        for name in projects {
+            let project = readable.iter().find(|project| project.name() == name);
+            scope.push(project.ok_or_else(|| invalid("/projects", unknown("project", name)))?.id.to_string());
+        }
+        for name in workspaces {
+            let workspace = self.store().workspace_named(organization, name).await?;
+            let workspace = workspace.filter(|one| self.engine.access(caller, one).allows(Action::Read));
+            scope.push(
+                workspace.ok_or_else(|| invalid("/workspaces", unknown("workspace", name)))?.id.to_string(),
+            );
+        }
+        request.expires_at.get_or_insert_with(|| self.engine.now() + BOT_TERM);
+        self.create_token(caller, Principal::Bot(Bot { scope: &scope.join(","), maker }), request).await
     }
 
     /// Returns a token that the caller may read and revoke: their own, or that of a user, team, organization or agent

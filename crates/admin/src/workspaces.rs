@@ -95,11 +95,10 @@ impl Admin {
         if let Some(tags) = &tags {
             self.check_tags(workspace.organization, project, tags).await?;
         }
-        let (admin, organization) = (self.clone(), workspace.organization);
-        let is_bound = organization == OrganizationId::CONFIG_FILE;
+        let admin = self.clone();
         let changed =
             self.store().change_workspace(id, tags, self.engine.now(), move |workspace, settings| {
-                let before = workspace.name.clone();
+                let before = workspace.clone();
                 let authorizer = admin.engine.authorizer();
                 let was_local = authorizer.execution_mode(workspace, settings) == ExecutionMode::Local;
                 change(workspace, settings)?;
@@ -108,19 +107,11 @@ impl Admin {
                     admin.check_may_become_local(workspace, "/data/attributes/execution-mode")?;
                 }
                 check_name(&workspace.name, 90)?;
-                if workspace.name == before {
-                    Ok(())
-                } else if let Some(control) =
-                    admin.engine.control_left(&before, Some(&workspace.name)).filter(|_| is_bound)
-                {
-                    let detail = format!(
-                        "the new name would take the workspace out of {control}; an owner must first make that cover the \
-                         new name too, or end it"
-                    );
-                    Err(Refusal::Invalid { pointer: "/data/attributes/name", detail })
-                } else {
-                    admin.check_name_not_in_config(workspace.organization, &workspace.name)
+                admin.check_stays_bound(&before, workspace)?;
+                if workspace.name == before.name {
+                    return Ok(());
                 }
+                admin.check_name_not_in_config(workspace.organization, &workspace.name)
             });
         let changed = changed.await.map_err(|refusal| match refusal {
             Refusal::Failed(error) => name_refusal(error),
@@ -131,6 +122,24 @@ impl Admin {
         // Remote state sharing may have changed.
         self.port().authz().reload().await?;
         Ok(changed)
+    }
+
+    /// Refuses a rename or a move that takes a workspace out of a rule, a freeze or its project's policy set.
+    fn check_stays_bound(&self, before: &Workspace, after: &Workspace) -> Result<(), Refusal> {
+        let authorizer = self.engine.authorizer();
+        let Some(control) = self.engine.control_left(&authorizer.target(before), &authorizer.target(after))
+        else {
+            return Ok(());
+        };
+        let (pointer, new) = if before.project == after.project {
+            ("/data/attributes/name", "new name")
+        } else {
+            ("/data/relationships/project", "new project")
+        };
+        let detail = format!(
+            "the {new} would take the workspace out of {control}; an owner must first make that cover the {new} too, or end it"
+        );
+        Err(Refusal::Invalid { pointer, detail })
     }
 
     /// Stores a secret backend argument, for [`Settings::backend_secrets`].
@@ -236,6 +245,7 @@ impl Admin {
             let workspace = self.engine.workspace_for(caller, *id, Action::Move).await?;
             self.project_to_move_to(caller, &workspace, project).await?;
             self.protect_file_project(&workspace, project)?;
+            self.check_stays_bound(&workspace, &Workspace { project, ..workspace.clone() })?;
         }
         self.store().move_workspaces(workspaces, project).await?;
         self.port().invalidate_automation();

@@ -190,6 +190,19 @@ impl Reader {
         })
     }
 
+    /// Those of these projects of the config file's organization that the user may learn of.
+    pub(crate) async fn visible_projects(&self, names: Vec<String>) -> Result<Vec<String>> {
+        let organization = OrganizationId::CONFIG_FILE;
+        // A freeze can outlast its project, and an owner must see it to end it.
+        if names.is_empty() || self.user.permissions(organization).contains(OrganizationPermissionSet::OWN) {
+            return Ok(names);
+        }
+        let filter = store::ObjectFilter { names: Some(names), ..store::ObjectFilter::within(organization) };
+        let named = self.api.store().all_matching(&filter).await?;
+        let readable = self.api.admin().readable_projects(self.user.principal(), organization, named).await?;
+        Ok(readable.iter().map(|project| project.name().to_owned()).collect())
+    }
+
     /// Returns the unfiltered organization queue. A position does not reveal which runs are ahead.
     pub(crate) async fn queue(&self) -> Result<Arc<OrgQueue>> {
         let store = self.api.store();

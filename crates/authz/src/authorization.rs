@@ -2,12 +2,26 @@
 
 use lifecycle::access::{Action, ProjectPermissionSet};
 use lifecycle::id::{OrganizationId, ProjectId, WorkspaceId};
-use lifecycle::{OrganizationPermissionSet, WorkspacePermissionSet};
+use lifecycle::{AccessLevel, OrganizationPermissionSet, WorkspacePermissionSet};
 use store::{Object, Organization, Origin, VariableSet, Visibility, Workspace};
 
 use crate::Authorizer;
+use crate::bots::Bot;
 use crate::grants::KnownTeam;
 use crate::principals::{ActingRun, Principal};
+
+/// What gives a team permissions in a workspace, apart from its permissions in the organization.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum GrantSource {
+    /// The `access` of its project's block.
+    ProjectBlock,
+    /// A grant to its project, through the API.
+    ProjectGrant,
+    /// The `access` of its block.
+    WorkspaceBlock,
+    /// A grant to the workspace, through the API.
+    WorkspaceGrant,
+}
 
 impl Authorizer {
     /// Returns the organizations visible to the principal, sorted by name.
@@ -47,6 +61,10 @@ impl Authorizer {
                 let is_member = is_file || invited.any(|of| of.contains(&organization));
                 if is_member { OrganizationPermissionSet::MEMBER } else { OrganizationPermissionSet::NONE }
             }
+            Principal::Bot(Bot { maker, .. }) => {
+                self.organization_permissions(Principal::User(maker), organization)
+                    & OrganizationPermissionSet::MEMBER
+            }
             // Organization tokens act as owners, except for runs and state: see `workspace_permissions`.
             Principal::Organization(id) if id == organization => return OrganizationPermissionSet::OWNER,
             // Run and task tokens see their organization. Workspace access is checked separately.
@@ -63,20 +81,37 @@ impl Authorizer {
             .fold(own, |permissions, team| permissions | team.permissions)
     }
 
-    /// Returns the principal's permissions in the project.
+    /// Returns the principal's permissions in the project. Whoever sees one of its workspaces may read it too.
     pub fn project_permissions(
         &self,
         caller: Principal<'_>,
         organization: OrganizationId,
         project: ProjectId,
     ) -> ProjectPermissionSet {
-        let through_organization = self.organization_permissions(caller, organization).in_projects();
-        let of_team = |team: &KnownTeam| self.grants().in_projects.get(&team.id)?.get(&project);
+        let in_organization = self.organization_permissions(caller, organization);
+        let mut permissions = in_organization.in_projects();
+        if project == organization.default_project()
+            && in_organization.contains(OrganizationPermissionSet::SEE)
+        {
+            permissions |= ProjectPermissionSet::READ;
+        }
         let teams = self.teams_of(caller, organization);
-        teams
-            .iter()
-            .filter_map(of_team)
-            .fold(through_organization, |permissions, (in_project, _)| permissions | *in_project)
+        permissions
+            .extend(teams.iter().flat_map(|team| self.project_grants(team, project)).map(|(own, _)| own));
+        permissions
+    }
+
+    /// What the API and the project's block give a team: in the project itself, and in its workspaces.
+    fn project_grants(
+        &self,
+        team: &KnownTeam,
+        project: ProjectId,
+    ) -> impl Iterator<Item = (ProjectPermissionSet, WorkspacePermissionSet)> + use<> {
+        let stored = self.grants().in_projects.get(&team.id).and_then(|of| of.get(&project)).copied();
+        let level = self.level_in_project(team, self.project_name(project));
+        stored
+            .into_iter()
+            .chain(level.map(|level| (level.permissions_on_project(), level.permissions_in_file())))
     }
 
     /// Returns the principal's permissions on a variable set, from its organization and its project.
@@ -117,6 +152,10 @@ impl Authorizer {
             Principal::Organization(organization) if organization == workspace.organization => {
                 return ORGANIZATION_TOKEN_PERMISSIONS;
             }
+            Principal::Bot(bot) if bot.covers(workspace) => {
+                return self.workspace_permissions(Principal::User(bot.maker), workspace) & Bot::PERMISSIONS;
+            }
+            Principal::Bot(_) => return WorkspacePermissionSet::NONE,
             // Lets the daemon's runs auto-apply where the workspace allows it.
             Principal::DAEMON => return WorkspacePermissionSet::WRITE,
             _ => {}
@@ -124,27 +163,29 @@ impl Authorizer {
         let through_organization =
             self.organization_permissions(caller, workspace.organization).in_workspaces();
         let teams = self.teams_of(caller, workspace.organization);
-        teams.iter().fold(through_organization, |permissions, team| {
-            permissions | self.team_permissions(team, workspace)
-        })
+        let granted = teams.iter().flat_map(|team| self.team_grants(team, workspace));
+        granted.fold(through_organization, |permissions, (_, more)| permissions | more)
     }
 
-    /// Returns a team's permissions from workspace and project grants.
-    fn team_permissions(&self, team: &KnownTeam, workspace: &Workspace) -> WorkspacePermissionSet {
-        let of_file = || {
-            self.config
-                .level(&team.name, &workspace.name, &workspace.access)
-                .map(|level| level.permissions_in_file())
-        };
-        let of_file =
-            if team.in_config_file && workspace.origin == Origin::ConfigFile { of_file() } else { None };
-        let here = self.grants().in_workspaces.get(&team.id).and_then(|of| of.get(&workspace.id)).copied();
+    /// Returns what the workspace and its project give a team.
+    pub fn team_grants(
+        &self,
+        team: &KnownTeam,
+        workspace: &Workspace,
+    ) -> impl Iterator<Item = (GrantSource, WorkspacePermissionSet)> + use<> {
+        let has_block = team.in_config_file && workspace.origin == Origin::ConfigFile;
+        let of_block =
+            self.config.level(&team.name, &workspace.name, &workspace.access).filter(|_| has_block);
+        let of_project = self.level_in_project(team, self.project_of(workspace));
+        let here = self.grants().in_workspaces.get(&team.id).and_then(|of| of.get(&workspace.id));
         let in_project = self.grants().in_projects.get(&team.id).and_then(|of| of.get(&workspace.project));
-        let in_project = in_project.map(|(_, permissions)| *permissions);
-        [of_file, here, in_project]
-            .into_iter()
-            .flatten()
-            .fold(WorkspacePermissionSet::NONE, WorkspacePermissionSet::union)
+        let all = [
+            (GrantSource::ProjectBlock, of_project.map(AccessLevel::permissions_in_file)),
+            (GrantSource::ProjectGrant, in_project.map(|(_, permissions)| *permissions)),
+            (GrantSource::WorkspaceBlock, of_block.map(AccessLevel::permissions_in_file)),
+            (GrantSource::WorkspaceGrant, here.copied()),
+        ];
+        all.into_iter().filter_map(|(source, permissions)| Some((source, permissions?)))
     }
 
     /// Returns the workspace permissions that the principal inherits from the organization and the project.
@@ -155,9 +196,9 @@ impl Authorizer {
         project: ProjectId,
     ) -> WorkspacePermissionSet {
         let through_organization = self.organization_permissions(caller, organization).in_workspaces();
-        let of_team = |team: &KnownTeam| Some(self.grants().in_projects.get(&team.id)?.get(&project)?.1);
         let teams = self.teams_of(caller, organization);
-        teams.iter().filter_map(of_team).fold(through_organization, WorkspacePermissionSet::union)
+        let granted = teams.iter().flat_map(|team| self.project_grants(team, project));
+        granted.fold(through_organization, |permissions, (_, more)| permissions | more)
     }
 
     /// Returns the workspace's remote state consumers, as configured through the API.
@@ -230,6 +271,12 @@ impl Authorizer {
             Principal::Run(acting) | Principal::Task(_, acting) => {
                 return Visibility::Workspaces(vec![acting.workspace]);
             }
+            Principal::Bot(bot) => {
+                return Visibility::Every(vec![
+                    bot.visibility(),
+                    self.visible(Principal::User(bot.maker), organization),
+                ]);
+            }
             _ if everywhere.allows(Action::Read) => {
                 // With a single organization, no filter is needed.
                 let is_alone = self.grants().organizations.is_empty();
@@ -244,7 +291,11 @@ impl Authorizer {
         let workspaces = teams.iter().filter_map(|team| self.grants().in_workspaces.get(&team.id));
         let workspaces: Vec<_> = workspaces.flat_map(|of| of.keys().copied()).collect();
         let projects = teams.iter().filter_map(|team| self.grants().in_projects.get(&team.id));
-        let projects: Vec<_> = projects.flat_map(|of| of.keys().copied()).collect();
+        let of_blocks = self.grants().project_names.iter().filter(|(_, name)| {
+            teams.iter().any(|team| self.level_in_project(team, Some(name.as_str())).is_some())
+        });
+        let projects: Vec<_> =
+            projects.flat_map(|of| of.keys()).chain(of_blocks.map(|(id, _)| id)).copied().collect();
         if workspaces.is_empty() && projects.is_empty() {
             return of_file;
         }
@@ -271,6 +322,7 @@ impl Authorizer {
                         .organization_permissions(caller, OrganizationId::CONFIG_FILE)
                         .contains(OrganizationPermissionSet::OWN)
             }
+            Principal::Bot(Bot { maker, .. }) => self.may_manage_tokens_of(caller, Principal::User(maker)),
             Principal::Organization(id) => {
                 self.organization_permissions(caller, id).contains(OrganizationPermissionSet::OWN)
             }

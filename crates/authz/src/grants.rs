@@ -80,6 +80,8 @@ impl StoredGrants {
 #[derive(Debug, Default)]
 pub(crate) struct Grants {
     pub(crate) organizations: BTreeMap<OrganizationId, Object<Organization>>,
+    /// The names of the projects in the config file's organization.
+    pub(crate) project_names: HashMap<ProjectId, String>,
     /// The default execution modes of the projects that have one.
     pub(crate) project_modes: HashMap<ProjectId, ExecutionMode>,
     pub(crate) teams: HashMap<TeamId, KnownTeam>,
@@ -121,6 +123,9 @@ impl Grants {
             granted.organizations.insert(organization.id, organization);
         }
         for project in store.readable_objects::<Project>().await? {
+            if project.organization == OrganizationId::CONFIG_FILE {
+                granted.project_names.insert(project.id, project.name().to_owned());
+            }
             granted.project_modes.extend(project.data.default_execution_mode.map(|mode| (project.id, mode)));
         }
         for team in store.readable_objects::<Team>().await? {

@@ -11,6 +11,7 @@
 //! Records identify a principal ([`Principal`]) by its name. The config file's owners own every organization.
 
 mod authorization;
+mod bots;
 mod cache;
 mod defaults;
 mod grants;
@@ -19,6 +20,7 @@ mod new_token;
 mod people;
 mod policy_sets;
 mod principals;
+mod projects;
 pub mod roster;
 mod token_uses;
 mod tokens;
@@ -27,6 +29,8 @@ use std::sync::Arc;
 
 use config::Config;
 
+pub use authorization::GrantSource;
+pub use bots::Bot;
 pub use cache::AuthorizerCache;
 use grants::{Grants, StoredGrants};
 pub use grants::{KnownTeam, access_permissions, config_team_id, organization_permissions_of};

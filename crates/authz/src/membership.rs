@@ -92,7 +92,8 @@ impl Authorizer {
                 let created = created.filter_map(|team| self.grants().teams.get(team).cloned());
                 of_file.chain(created).collect()
             }
-            Principal::Organization(_)
+            Principal::Bot(_)
+            | Principal::Organization(_)
             | Principal::AgentPool(_)
             | Principal::Run(_)
             | Principal::Task(..) => Vec::new(),

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use config::PolicySetConfig;
-use lifecycle::id::{OrganizationId, PolicySetId};
+use lifecycle::id::PolicySetId;
 use store::{Object, PolicySet, Workspace};
 
 use crate::Authorizer;
@@ -15,8 +15,7 @@ impl Authorizer {
         &'a self,
         workspace: &'a Workspace,
     ) -> impl Iterator<Item = &'a PolicySetConfig> {
-        let is_file = workspace.organization == OrganizationId::CONFIG_FILE;
-        self.config.policy_sets_of(&workspace.name).filter(move |_| is_file)
+        self.config.policy_sets_of(&self.target(workspace))
     }
 
     /// The name of a policy set of the API, given its ID.

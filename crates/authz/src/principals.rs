@@ -2,11 +2,15 @@
 
 use lifecycle::id::{AgentPoolId, OrganizationId, RunId, TaskResultId, TeamId, WorkspaceId};
 
+use crate::bots::Bot;
+
 /// An authenticated principal. Its stored name has a `kind:` prefix, except for users, whose names contain no colon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Principal<'a> {
     /// A user.
     User(&'a str),
+    /// A bot's token, stored as `bot:<scope>:<maker>`.
+    Bot(Bot<'a>),
     /// A team token, stored as `team:<id>`.
     Team(TeamId),
     /// An organization token, stored as `organization:<id>`.
@@ -59,6 +63,7 @@ impl<'a> Principal<'a> {
     /// Parses a stored name. Any unrecognized name is a user's.
     pub fn parse(name: &'a str) -> Self {
         let found = match name.split_once(':') {
+            Some(("bot", bot)) => bot.split_once(':').map(|(scope, maker)| Self::Bot(Bot { scope, maker })),
             Some(("team", id)) => id.parse().ok().map(Self::Team),
             Some(("organization", id)) => id.parse().ok().map(Self::Organization),
             Some(("agent-pool", id)) => id.parse().ok().map(Self::AgentPool),
@@ -81,6 +86,7 @@ impl std::fmt::Display for Principal<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::User(name) => f.write_str(name),
+            Self::Bot(Bot { scope, maker }) => write!(f, "{}{scope}:{maker}", store::Token::BOT),
             Self::Team(id) => write!(f, "team:{id}"),
             Self::Organization(id) => write!(f, "organization:{id}"),
             Self::AgentPool(id) => write!(f, "agent-pool:{id}"),
@@ -102,6 +108,7 @@ mod tests {
         let all = [
             Principal::User("ada"),
             Principal::User("ada@example.com"),
+            Principal::Bot(Bot { scope: "prj-1,ws-2", maker: "ada@example.com" }),
             Principal::Team(config_team_id("ops")),
             Principal::Organization(OrganizationId::CONFIG_FILE),
             Principal::Run(ActingRun { run, workspace, organization, name: "net" }),

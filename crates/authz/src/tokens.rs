@@ -9,6 +9,7 @@ use lifecycle::id::{AgentPoolId, TokenId};
 use store::{Credential, Digest, Object, Token};
 
 use crate::Authorizer;
+use crate::bots::Bot;
 use crate::grants::StoredGrants;
 use crate::principals::Principal;
 
@@ -92,7 +93,7 @@ impl Authorizer {
         let principal = self.holder_of(token, now)?;
         let is_there = match Principal::parse(principal) {
             Principal::Team(team) => self.team(team).is_some(),
-            Principal::User(name) => self.has_access(name),
+            Principal::User(name) | Principal::Bot(Bot { maker: name, .. }) => self.has_access(name),
             Principal::Organization(_) => true,
             Principal::AgentPool(_) => false,
             // Run and task tokens are tracked separately, and end with the run.
@@ -164,7 +165,7 @@ impl Authorizer {
             return Some("held");
         }
         // Only a sign-in shows that the provider has not disabled the user.
-        let (Principal::User(_), [Credential::SignIn(address), later @ ..]) =
+        let (Principal::User(_) | Principal::Bot(_), [Credential::SignIn(address), later @ ..]) =
             (Principal::parse(&token.data.who), token.data.made_with.as_slice())
         else {
             return None;

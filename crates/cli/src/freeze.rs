@@ -16,12 +16,12 @@ pub(crate) async fn run(
     Context { client, output }: &Context,
 ) -> Result<Exit, Failure> {
     match command {
-        FreezeCommand::Start { workspaces, reason, until } => {
-            let freeze = client.start_freeze(&NewFreeze { workspaces, reason, until }).await?;
+        FreezeCommand::Start { workspaces, projects, reason, until } => {
+            let freeze = client.start_freeze(&NewFreeze { workspaces, projects, reason, until }).await?;
             if output.json {
                 output.document(&SnakeCase(&freeze), false)?;
             } else {
-                let (name, workspaces) = (&freeze.name, terminal::line(&freeze.workspaces.join(", ")));
+                let (name, workspaces) = (&freeze.name, terminal::line(&freeze.selection()));
                 output.print(&format!("{name}: no apply starts in {workspaces} {}\n", freeze.times()))?;
                 output.note(&format!("end it with: signalbox freeze end {name}"));
             }
@@ -63,8 +63,7 @@ pub(crate) async fn run(
                 for freeze in all {
                     let (active, times) = (if freeze.is_active { "yes" } else { "no" }, freeze.times());
                     let by = freeze.started_by.as_deref().unwrap_or("config file");
-                    let cells =
-                        [&freeze.name, active, &freeze.workspaces.join(", "), &times, by, &freeze.reason];
+                    let cells = [&freeze.name, active, &freeze.selection(), &times, by, &freeze.reason];
                     table.row(cells.map(|text| terminal::line(text).into()));
                 }
                 output.print(&table.render(output.width, output.paint))?;
@@ -101,7 +100,9 @@ fn starting(applies: &[RunApprovals], output: Output) -> String {
 fn resolve(wanted: Option<String>, all: &[Freeze]) -> Result<String, Failure> {
     let is_selected = |freeze: &&Freeze| {
         freeze.started_by.is_some()
-            && wanted.as_ref().is_none_or(|wanted| freeze.workspaces == [wanted.as_str()])
+            && wanted
+                .as_ref()
+                .is_none_or(|wanted| freeze.workspaces.iter().chain(&freeze.projects).eq([wanted]))
     };
     let selected: Vec<_> = all.iter().filter(is_selected).collect();
     match (&selected[..], wanted) {

@@ -1,7 +1,7 @@
-//! `signalbox token list`, `revoke` and `resume`.
+//! `signalbox token bot`, `list`, `revoke` and `resume`.
 
 use jiff::Timestamp;
-use wire::{TokenRevocation, TokenStatus, UserRun};
+use wire::{NewBotToken, TokenRevocation, TokenStatus, UserRun};
 
 use super::context::Context;
 use super::failure::{Exit, Failure};
@@ -9,6 +9,21 @@ use super::json_output::SnakeCase;
 use super::output::Output;
 use super::table::Table;
 use super::terminal;
+
+/// Creates a bot's token, and prints nothing but its secret, so that it can be piped.
+pub async fn bot(new: &NewBotToken, Context { client, output }: &Context) -> Result<(), Failure> {
+    let made = client.create_bot_token(new).await?;
+    if output.json {
+        return output.document(&SnakeCase(&made), false);
+    }
+    output.print(&format!("{}\n", made.token))?;
+    let TokenStatus { id, reads, expires_at, .. } = made.status;
+    let until = expires_at.map(|at| at.strftime(" until %F %R UTC").to_string()).unwrap_or_default();
+    let reads = terminal::line(&reads.unwrap_or_default());
+    output.note(&format!("it reads the runs, plans and logs of {reads}{until}, and is not shown again"));
+    output.note(&format!("revoke it with: signalbox token revoke {id}"));
+    Ok(())
+}
 
 /// Lists one user's tokens, or all that the caller may revoke.
 pub async fn list(user: Option<&str>, Context { client, output }: &Context) -> Result<(), Failure> {

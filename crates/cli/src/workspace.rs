@@ -10,7 +10,7 @@ use super::args::workspace::WorkspaceCommand;
 use super::context::Context;
 use super::failure::Failure;
 use super::json_output::{WorkspaceJson, snake_case};
-use super::manage::workspaces;
+use super::manage::{team_access, workspaces};
 use super::paint::{self, Paint};
 use super::table::{Cell, Table};
 use super::{names, terminal, time, workspace_warnings};
@@ -172,14 +172,17 @@ fn list_text(workspaces: &[Workspace], now: Timestamp, width: Option<usize>, pai
 async fn show(workspace: &Workspace, context: &Context) -> Result<(), Failure> {
     let (output, settings) = (context.output, context.client.file_settings(&workspace.id).await?);
     let governance = context.client.governance(&workspace.id).await?;
+    let access = context.client.workspace_access(&workspace.id).await?;
     if output.json {
         let mut shape = json!(WorkspaceJson::new(workspace));
         shape["file_settings"] = json!(settings);
+        shape["access"] = json!(access);
         shape["governance"] = snake_case(&governance);
         return output.document(&shape, false);
     }
     let mut text = show_text(workspace, Timestamp::now(), output.paint);
     text += &super::governance::sections(&workspace.name, &governance, output.paint);
+    let _ = write!(text, "\n{}", team_access::table(&access, output));
     for (title, settings) in settings.sections() {
         let mut table = Table::new([title, ""]);
         settings

@@ -1,6 +1,6 @@
 //! Users, their suspensions, and everyone's tokens.
 
-use wire::{RevokedTokens, TokenRevocation, TokenStatus, UserAccess, UserStatus};
+use wire::{BotToken, NewBotToken, RevokedTokens, TokenRevocation, TokenStatus, UserAccess, UserStatus};
 
 use crate::{Client, ClientError};
 
@@ -50,6 +50,12 @@ impl Client {
     /// [`ClientError::NotFound`] unless the caller is that user or an owner.
     pub async fn tokens_of_user(&self, name: &str) -> Result<Vec<TokenStatus>, ClientError> {
         self.get_json(self.extension_url(["users", name, "tokens"]), &[]).await
+    }
+
+    /// Creates a token that reads runs for the caller.
+    pub async fn create_bot_token(&self, new: &NewBotToken) -> Result<BotToken, ClientError> {
+        let url = self.extension_url(["organizations", self.organization().await?, "bot-tokens"]);
+        self.post_with_long_timeout(url, new).await
     }
 
     /// Lets the tokens work again that a restore has held, and returns them.

@@ -1,7 +1,8 @@
 //! Approvals and freezes.
 
 use wire::{
-    Comment, Freeze, Governance, NewConfirmation, NewFreeze, PermittedUsers, RunApprovals, ShownPlan,
+    AccessGrant, Comment, Freeze, Governance, NewConfirmation, NewFreeze, PermittedUsers, RunApprovals,
+    ShownPlan,
 };
 
 use crate::{Client, ClientError};
@@ -54,6 +55,11 @@ impl Client {
     /// Returns the order, rules, freezes and policy sets that bind a workspace.
     pub async fn governance(&self, workspace_id: &str) -> Result<Governance, ClientError> {
         self.get_json(self.extension_url(["workspaces", workspace_id, "governance"]), &[]).await
+    }
+
+    /// Lists the teams and tokens that have access to a workspace.
+    pub async fn workspace_access(&self, workspace_id: &str) -> Result<Vec<AccessGrant>, ClientError> {
+        self.get_json(self.extension_url(["workspaces", workspace_id, "access"]), &[]).await
     }
 
     /// Returns the users who may act in a workspace.

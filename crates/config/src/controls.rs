@@ -1,7 +1,7 @@
 //! `approval` and `freeze` blocks.
 
 use jiff::Timestamp;
-use lifecycle::controls::Freeze;
+use lifecycle::controls::{Freeze, Target};
 
 use crate::schedule::Schedule;
 use crate::values::Pattern;
@@ -13,6 +13,8 @@ pub struct ApprovalConfig {
     pub name: String,
     /// The workspaces that it covers.
     pub workspaces: Vec<Pattern>,
+    /// The projects whose workspaces it covers too.
+    pub projects: Vec<String>,
     /// The teams whose members count. Empty for everyone who may apply.
     pub teams: Vec<String>,
     /// The number of people other than the authors.
@@ -27,8 +29,9 @@ pub struct ApprovalConfig {
 
 impl ApprovalConfig {
     /// Whether it covers the workspace.
-    pub fn covers(&self, workspace: &str) -> bool {
-        self.workspaces.iter().any(|pattern| pattern.matches(workspace))
+    pub fn covers(&self, workspace: &Target) -> bool {
+        workspace.is_in(&self.projects)
+            || self.workspaces.iter().any(|pattern| workspace.matches(pattern.as_str()))
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use encryption::Keyring;
 use indexmap::IndexMap;
+use lifecycle::controls::Target;
 use lifecycle::hook::Hook;
 use lifecycle::identity::SubjectTemplate;
 use lifecycle::retention::Retention;
@@ -216,6 +217,8 @@ pub struct PolicySetConfig {
     pub policies_path: String,
     /// The set applies to workspaces that match any of these patterns.
     pub workspaces: Vec<Pattern>,
+    /// It also applies to the workspaces of these projects.
+    pub projects: Vec<String>,
     /// The wall-clock limit per policy.
     pub time_limit: Duration,
     /// The `opa` executable that evaluates the set: an absolute path, or a name to look up in `PATH`.
@@ -480,8 +483,9 @@ impl PolicySetConfig {
     }
 
     /// Whether the set applies to runs of `workspace`.
-    pub fn applies_to(&self, workspace: &str) -> bool {
-        self.workspaces.iter().any(|pattern| pattern.matches(workspace))
+    pub fn applies_to(&self, workspace: &Target) -> bool {
+        workspace.is_in(&self.projects)
+            || self.workspaces.iter().any(|pattern| workspace.matches(pattern.as_str()))
     }
 }
 
@@ -561,17 +565,22 @@ impl Config {
         [workspace].into_iter().chain(others)
     }
 
-    /// The names by which rules, freezes and policy sets bind the workspace. They include its `renamed_from`.
-    pub fn bound_names_of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a str> {
-        self.names_of(workspace)
-            .chain(self.block_of(workspace).and_then(|block| block.renamed_from.as_deref()))
+    /// What rules, freezes and policy sets select the workspace by: its names, which include its `renamed_from`, the project of its
+    /// block, and the one in its record.
+    pub fn target(&self, workspace: &str, stored_project: Option<&str>) -> Target {
+        let block = self.block_of(workspace);
+        let names = self.names_of(workspace).chain(block.and_then(|block| block.renamed_from.as_deref()));
+        let own = block.and_then(|block| block.project.as_deref());
+        let projects = own.into_iter().chain(stored_project.filter(|stored| own != Some(*stored)));
+        Target { names: names.map(str::to_owned).collect(), projects: projects.map(str::to_owned).collect() }
     }
 
     /// Returns the policy sets that apply to `workspace`, in source order.
-    pub fn policy_sets_of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a PolicySetConfig> {
-        self.policy_sets
-            .values()
-            .filter(move |set| self.bound_names_of(workspace).any(|name| set.applies_to(name)))
+    pub fn policy_sets_of<'a>(
+        &'a self,
+        workspace: &Target,
+    ) -> impl Iterator<Item = &'a PolicySetConfig> + use<'a> {
+        Vec::from_iter(self.policy_sets.values().filter(|set| set.applies_to(workspace))).into_iter()
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use indexmap::IndexMap;
+use lifecycle::AccessLevel;
 use lifecycle::integration::{Destination, TaskTerms};
 
 use crate::sensitive::Sensitive;
@@ -13,6 +14,8 @@ use crate::source::DefinedAt;
 pub struct ProjectConfig {
     /// The project's description.
     pub description: String,
+    /// Access levels in all of its workspaces, by team name. Every listed team is defined.
+    pub access: IndexMap<String, AccessLevel>,
     /// Key-value tags, which the project's workspaces inherit.
     pub tags: BTreeMap<String, String>,
     /// The names of the variable sets attached to the project, all of which are defined.

@@ -395,6 +395,12 @@ pub(crate) const TEAM: Schema = Schema {
     blocks: &[],
 };
 
+const PROJECTS: Entry = entry("projects", "[\"payments\"]").doc(
+    "names of `project` blocks",
+    "none",
+    "It covers their workspaces, in addition to those of `workspaces`",
+);
+
 pub(crate) const POLICY_SET: Schema = Schema {
     description: "a policy set",
     attributes: &[
@@ -410,9 +416,10 @@ pub(crate) const POLICY_SET: Schema = Schema {
         ),
         entry("workspaces", "[\"network-*\"]").doc(
             "patterns",
-            "all",
+            "all, or none with `projects`",
             "Workspaces of this organization to check",
         ),
+        PROJECTS,
         entry("time_limit", "\"10s\"").doc("duration, 100 ms–5 min", "`\"10s\"`", "Per policy"),
         entry("opa", "\"/usr/local/bin/opa\"").doc(
             "path",
@@ -441,7 +448,8 @@ pub(crate) const POLICY_SET: Schema = Schema {
 pub(crate) const APPROVAL: Schema = Schema {
     description: "an approval rule",
     attributes: &[
-        entry("workspaces", "[\"*\"]").doc("patterns", "all", "The workspaces that it covers"),
+        entry("workspaces", "[\"*\"]").doc("patterns", "all, or none with `projects`", "The workspaces that it covers"),
+        PROJECTS,
         entry("teams", "[\"owners\"]").doc(
             "names of `team` blocks",
             "everyone who may apply",
@@ -475,7 +483,12 @@ pub(crate) const APPROVAL: Schema = Schema {
 pub(crate) const FREEZE: Schema = Schema {
     description: "a freeze",
     attributes: &[
-        entry("workspaces", "[\"*\"]").doc("patterns", "all", "The workspaces that it covers"),
+        entry("workspaces", "[\"*\"]").doc(
+            "patterns",
+            "all, or none with `projects`",
+            "The workspaces that it covers",
+        ),
+        PROJECTS,
         entry("cron", "\"* * * * SAT,SUN\"").doc("cron expression", "every minute", "The frozen minutes"),
         entry("from", "\"2027-12-20 17:00\"").doc("date or time", "none", "When it begins"),
         entry("until", "\"2028-01-03\"").doc(
@@ -675,6 +688,11 @@ pub(crate) const PROJECT: Schema = Schema {
     description: "a project",
     attributes: &[
         entry("description", "\"…\"").doc("string", "none", "Shown to users"),
+        entry("access", "{ payments = \"admin\" }").doc(
+            "map of team to level",
+            "`{}`",
+            "[Permissions](../guides/onboard-a-team.md) in all of its workspaces",
+        ),
         entry("tags", "{ team = \"shop\" }").doc("map of strings", "none", "Inherited by its workspaces"),
         entry("variable_sets", "[\"aws\"]").doc(
             "names of `variable_set` blocks",

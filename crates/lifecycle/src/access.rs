@@ -50,6 +50,20 @@ impl AccessLevel {
         }
     }
 
+    /// Returns the permissions on a project itself that this level has in the project's block.
+    ///
+    /// No level creates workspaces or grants access. A workspace from the API would lack the file's defaults and could take any
+    /// name, and a grant from the API would outlast the one in the file.
+    pub const fn permissions_on_project(self) -> ProjectPermissionSet {
+        match self {
+            Self::Read | Self::Plan | Self::Write => ProjectPermissionSet::SEE,
+            Self::Admin => ProjectPermissionSet::SEE
+                .union(ProjectPermissionSet::UPDATE)
+                .union(ProjectPermissionSet::MANAGE_VARIABLE_SETS)
+                .union(ProjectPermissionSet::READ_ACCESS),
+        }
+    }
+
     /// The name used in the config file.
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -172,7 +186,7 @@ bitflags! {
         const MANAGE_WORKSPACES = 1 << 1;
         /// Override failed soft-mandatory policies, in every workspace.
         const MANAGE_POLICY_OVERRIDES = 1 << 2;
-        /// View the organization, its projects and its non-secret teams. Granted to every member.
+        /// View the organization, its default project and its non-secret teams. Granted to every member.
         const SEE = 1 << 3;
         /// Manage policies and policy sets.
         const MANAGE_POLICIES = 1 << 4;
@@ -262,7 +276,7 @@ impl OrganizationPermissionSet {
         let of = |right, permissions| {
             if self.intersects(right) { permissions } else { ProjectPermissionSet::NONE }
         };
-        of(Self::SEE, ProjectPermissionSet::READ)
+        of(Self::all().difference(Self::MEMBER), ProjectPermissionSet::READ)
             | of(Self::MANAGE_WORKSPACES, ProjectPermissionSet::CREATE_WORKSPACES)
             | of(Self::READ_VARIABLE_SETS, ProjectPermissionSet::READ_VARIABLE_SETS)
             | of(Self::MANAGE_VARIABLE_SETS, ProjectPermissionSet::MANAGE_VARIABLE_SETS)
@@ -317,8 +331,14 @@ impl ProjectPermissionSet {
 
     /// Describes the membership that grants these permissions.
     pub fn describe_required_access(self) -> &'static str {
-        if Self::READ.contains(self) {
-            "a member of the organization"
+        if Self::SEE.contains(self) {
+            "a team with access to the project"
+        } else if self == Self::CREATE_WORKSPACES {
+            "a team that may create workspaces in the project, or in the organization (manage-workspaces, manage-projects); \
+             the `access` of a `project` block does not allow it, so define the workspace in the config file, or let it be discovered"
+        } else if self == Self::MANAGE_ACCESS {
+            "a team that manages the project through the API, or all of them (manage-projects); the `access` of a `project` block \
+             does not allow it, so add the team there"
         } else if Self::MAINTAIN.contains(self) {
             "a team that may create workspaces in the project, or in the organization (manage-workspaces, manage-projects)"
         } else {

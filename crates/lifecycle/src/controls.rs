@@ -13,6 +13,32 @@ use crate::reviews::{Flaw, Review};
 /// A plan that has waited for a freeze is repeated if it is older than this.
 pub const MAX_FROZEN_PLAN_AGE: SignedDuration = SignedDuration::from_hours(24);
 
+/// What rules, freezes and policy sets can select a workspace by. Nothing selects the default.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Target {
+    /// Its name, and the others that bind it.
+    pub names: Vec<String>,
+    /// The name of its project. It has two while it moves.
+    pub projects: Vec<String>,
+}
+
+impl Target {
+    /// A workspace in no project.
+    pub fn named(name: &str) -> Self {
+        Self { names: vec![name.to_owned()], projects: Vec::new() }
+    }
+
+    /// Whether one of its names matches the pattern.
+    pub fn matches(&self, pattern: &str) -> bool {
+        self.names.iter().any(|name| text::matches_wildcard(pattern, name))
+    }
+
+    /// Whether it is in one of these projects.
+    pub fn is_in(&self, projects: &[String]) -> bool {
+        self.projects.iter().any(|own| projects.contains(own))
+    }
+}
+
 /// A time in which no apply starts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -23,6 +49,9 @@ pub struct Freeze {
     pub reason: String,
     /// Patterns of workspace names.
     pub workspaces: Vec<String>,
+    /// The names of projects whose workspaces it covers too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub projects: Vec<String>,
     /// The user who started it. `None` for a block of the config file.
     pub started_by: Option<String>,
     /// When it ends, if that is fixed.
@@ -39,8 +68,8 @@ impl Freeze {
     }
 
     /// Whether it covers the workspace.
-    pub fn covers(&self, workspace: &str) -> bool {
-        self.workspaces.iter().any(|pattern| text::matches_wildcard(pattern, workspace))
+    pub fn covers(&self, workspace: &Target) -> bool {
+        workspace.is_in(&self.projects) || self.workspaces.iter().any(|pattern| workspace.matches(pattern))
     }
 }
 
@@ -63,8 +92,8 @@ pub struct Controls {
     pub freezes: Vec<Freeze>,
     /// The times of every freeze that exists, current or not, by name. `None` for one that does not cover the workspace.
     pub freeze_terms: BTreeMap<String, Option<String>>,
-    /// The names other than its own by which a freeze covers the workspace.
-    pub other_names: Vec<String>,
+    /// What a freeze can select its workspace by.
+    pub target: Target,
     /// Why its apply must not be launched now, for a cause that only its readiness shows.
     pub hold: Option<String>,
     /// The plan's warnings. A confirmation that was given without one of them is no approval.

@@ -67,8 +67,8 @@ fn form(user: &CurrentUser, organization: &str, workspaces: &str) -> Result<Form
     require(user.is_owner, "start a freeze; an owner can")?;
     let fields = vec![
         Field::area("workspaces", "Workspaces", workspaces)
-            .required(true)
             .help("One name or pattern per line, such as prod-*. Use * for all."),
+        Field::area("projects", "Projects", "").help("One name per line. Their workspaces are frozen too."),
         Field::line("reason", "Reason", "").required(true),
         Field::select("until", "Duration", "", DURATIONS)
             .help("Plans continue, and so do applies that have already started."),
@@ -104,6 +104,7 @@ pub(crate) async fn start(
     }
     let freeze = NewFreeze {
         workspaces: lines(&submitted.text("workspaces")),
+        projects: lines(&submitted.text("projects")),
         reason: submitted.text("reason"),
         until: hours.parse().ok().map(|hours| Timestamp::now() + SignedDuration::from_hours(hours)),
     };

@@ -64,9 +64,9 @@ impl PoliciesPage {
     #[expect(clippy::unused_self, reason = "templates reach it through the page")]
     fn applies_to(&self, set: &ConfiguredPolicySet) -> String {
         match &set.workspaces[..] {
-            [] => "no workspace that you can read".to_owned(),
+            [] if set.projects.is_empty() => "no workspace that you can read".to_owned(),
             patterns if patterns.iter().any(|pattern| pattern == "*") => "every workspace".to_owned(),
-            patterns => patterns.join(", "),
+            patterns => wire::selection(patterns, &set.projects),
         }
     }
 }

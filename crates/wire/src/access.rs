@@ -36,10 +36,13 @@ pub struct UserStatus {
 pub struct TokenStatus {
     /// Its ID, as in the audit log. That of a config file's token is `sha256:` and the start of its digest.
     pub id: String,
-    /// `config-file`, `session` or `user` for a user's token; otherwise `team`, `organization` or `agent-pool`.
+    /// `config-file`, `session` or `user` for a user's token; otherwise `bot`, `team`, `organization` or `agent-pool`.
     pub kind: String,
-    /// The name of the user, team, organization or agent pool that it acts as.
+    /// The name of the user, team, organization or agent pool that it acts as. For a bot, the user who made it.
     pub holder: String,
+    /// The projects and workspaces that a bot reads, in words.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reads: Option<String>,
     /// What its creator called it.
     pub description: String,
     /// Who created it, unless it is in the config file.
@@ -69,7 +72,9 @@ impl TokenStatus {
 
     /// Its holder in words, such as `sam` or `team platform`.
     pub fn acts_as(&self) -> String {
-        if self.is_shared() {
+        if let Some(reads) = &self.reads {
+            format!("{}'s bot for {reads}", self.holder)
+        } else if self.is_shared() {
             format!("{} {}", self.kind.replace('-', " "), self.holder)
         } else {
             self.holder.clone()
@@ -85,6 +90,31 @@ impl TokenStatus {
             _ => &self.description,
         }
     }
+}
+
+/// The body that creates a bot's token. The bot reads runs, plans and logs, wherever its maker also may, and nothing else.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
+pub struct NewBotToken {
+    /// What to call it.
+    pub name: String,
+    /// The names of the projects whose workspaces it reads, including later ones.
+    pub projects: Vec<String>,
+    /// The names of further workspaces that it reads.
+    pub workspaces: Vec<String>,
+    /// When it expires. The default is in thirty days.
+    #[schemars(with = "Option<DateTime>")]
+    pub expires_at: Option<Timestamp>,
+}
+
+/// A new token of a bot.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct BotToken {
+    /// The secret, which is shown only here.
+    pub token: String,
+    /// The token as lists show it.
+    pub status: TokenStatus,
 }
 
 /// The body that revokes a token.

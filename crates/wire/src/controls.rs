@@ -104,6 +104,9 @@ impl RunApprovals {
 pub struct NewFreeze {
     /// Patterns of workspace names.
     pub workspaces: Vec<String>,
+    /// The names of projects whose workspaces are frozen too.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub projects: Vec<String>,
     /// Why applies are frozen.
     pub reason: String,
     /// When it ends by itself.
@@ -126,6 +129,9 @@ pub struct Freeze {
     pub name: String,
     /// Patterns of workspace names.
     pub workspaces: Vec<String>,
+    /// The names of projects whose workspaces are frozen too.
+    #[serde(default)]
+    pub projects: Vec<String>,
     /// Why applies are frozen.
     pub reason: String,
     /// Whether it stops applies now.
@@ -142,7 +148,18 @@ pub struct Freeze {
     pub minutes: Option<String>,
 }
 
+/// Patterns of workspace names and projects, in words: `prod-*, project payments`.
+pub fn selection(workspaces: &[String], projects: &[String]) -> String {
+    let projects = projects.iter().map(|name| format!("project {name}"));
+    Vec::from_iter(workspaces.iter().cloned().chain(projects)).join(", ")
+}
+
 impl Freeze {
+    /// What it covers, in words.
+    pub fn selection(&self) -> String {
+        selection(&self.workspaces, &self.projects)
+    }
+
     /// Its times, in words.
     pub fn times(&self) -> String {
         let time = |word: &str, at: Option<Timestamp>| {

@@ -46,14 +46,9 @@ pub struct FileSettings {
 }
 
 impl FileSettings {
-    /// The lists that are not empty, with their titles.
+    /// The lists that are not empty, with their titles. [`AccessGrant`](crate::AccessGrant)s show the teams.
     pub fn sections(&self) -> Vec<(&'static str, &[FileSetting])> {
-        let all = [
-            ("Team access", &self.teams),
-            ("Hooks", &self.hooks),
-            ("VCS", &self.vcs),
-            ("Schedules", &self.schedules),
-        ];
+        let all = [("Hooks", &self.hooks), ("VCS", &self.vcs), ("Schedules", &self.schedules)];
         all.into_iter()
             .filter(|(_, list)| !list.is_empty())
             .map(|(title, list)| (title, list.as_slice()))

@@ -21,6 +21,22 @@ pub struct Governance {
     pub policy_sets: Vec<String>,
 }
 
+/// One way in which a team or a token has access to a workspace.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "kebab-case")]
+pub struct AccessGrant {
+    /// The ID of a grant to the workspace that was made through the API.
+    pub id: Option<String>,
+    /// The team's name, or in brackets, what else has the access.
+    pub team: String,
+    /// The access level, or the permissions in words.
+    pub access: String,
+    /// Where the access comes from, in words.
+    pub through: String,
+    /// The team's members who are not suspended.
+    pub members: Vec<String>,
+}
+
 /// An `approval` block.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]

@@ -100,8 +100,8 @@ pub type Timestamps = std::collections::BTreeMap<String, jiff::Timestamp>;
 pub type Permissions = std::collections::BTreeMap<Text, bool>;
 
 pub use access::{
-    RevokedTokens, SESSION_DESCRIPTION, ShortRule, TokenRevocation, TokenStatus, UserAccess, UserLock,
-    UserRun, UserStatus,
+    BotToken, NewBotToken, RevokedTokens, SESSION_DESCRIPTION, ShortRule, TokenRevocation, TokenStatus,
+    UserAccess, UserLock, UserRun, UserStatus,
 };
 pub use agent::{Agent, AgentAttributes, AgentPoolStatus, AgentStatus};
 pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings};
@@ -124,12 +124,14 @@ pub use configuration_version::{
     ConfigurationVersion, ConfigurationVersionAttributes, ConfigurationVersionRelationships,
     IngressAttributes, IngressAttributesAttributes, NewConfigurationVersion,
 };
-pub use controls::{EndedFreeze, Freeze, NewConfirmation, NewFreeze, RuleStatus, RunApprovals, ShownPlan};
+pub use controls::{
+    EndedFreeze, Freeze, NewConfirmation, NewFreeze, RuleStatus, RunApprovals, ShownPlan, selection,
+};
 pub use discovery::{LOGIN, LoginService, Service};
 pub use document::{Document, Included, Many, One, Primary};
 pub use effective::{EffectiveVariable, EffectiveVariables, FileSetting, FileSettings};
 pub use error::{ErrorEntry, ErrorSource, Errors};
-pub use governance::{ApprovalRule, Governance, PermittedUsers};
+pub use governance::{AccessGrant, ApprovalRule, Governance, PermittedUsers};
 pub use identity::{IdentityKey, KeyRotation};
 pub use lifecycle::next_step::{NextStep, Offer, Tone, Turn};
 pub use lifecycle::state_edit::StateEdit;

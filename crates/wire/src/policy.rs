@@ -146,6 +146,9 @@ pub struct ConfiguredPolicySet {
     pub name: String,
     /// The names of the workspaces that the set applies to, with `*` as a wildcard.
     pub workspaces: Vec<String>,
+    /// The names of projects to whose workspaces it applies too.
+    #[serde(default)]
+    pub projects: Vec<String>,
 }
 
 /// The relationships of a policy set.

@@ -100,6 +100,7 @@ pub(crate) fn token(
     let team = match Principal::parse(&token.data.who) {
         Principal::Team(team) => Relationship::one::<TeamAttributes>(team),
         Principal::User(_)
+        | Principal::Bot(_)
         | Principal::Organization(_)
         | Principal::AgentPool(_)
         | Principal::Run(_)

@@ -206,8 +206,13 @@ pub(super) async fn freezes(on: OnDaemon, _: AuthorizedRequest) -> Result<Plain<
     // Every page of the web UI asks, and usually there are none.
     if !all.is_empty() {
         let is_visible = on.reader.visible_patterns(OrganizationPermissionSet::OWN).await?;
-        all.iter_mut().for_each(|freeze| freeze.workspaces.retain(&is_visible));
-        all.retain(|freeze| !freeze.workspaces.is_empty());
+        let projects = all.iter().flat_map(|freeze| freeze.projects.clone()).collect();
+        let projects = on.reader.visible_projects(projects).await?;
+        for freeze in &mut all {
+            freeze.workspaces.retain(&is_visible);
+            freeze.projects.retain(|name| projects.contains(name));
+        }
+        all.retain(|freeze| !(freeze.workspaces.is_empty() && freeze.projects.is_empty()));
     }
     Ok(Plain(all))
 }
@@ -216,9 +221,9 @@ pub(super) async fn start_freeze(
     on: OnDaemon,
     request: AuthorizedRequest<NewFreeze>,
 ) -> Result<Plain<wire::Freeze>> {
-    let NewFreeze { workspaces, reason, until } = request.body;
+    let NewFreeze { workspaces, projects, reason, until } = request.body;
     let started_by = Some(on.reader.user.name.clone());
-    let new = Freeze { name: String::new(), reason, workspaces, started_by, until };
+    let new = Freeze { name: String::new(), reason, workspaces, projects, started_by, until };
     let started = Box::pin(on.reader.api.engine().start_freeze(new)).await?;
     Ok(Plain(freeze(ListedFreeze { freeze: started, is_active: true, from: None, minutes: None })))
 }
@@ -229,8 +234,8 @@ pub(super) async fn end_freeze(on: OnDaemon, request: AuthorizedRequest<EndedFre
 }
 
 pub(super) fn freeze(ListedFreeze { freeze, is_active, from, minutes }: ListedFreeze) -> wire::Freeze {
-    let Freeze { name, reason, workspaces, started_by, until } = freeze;
-    wire::Freeze { name, workspaces, reason, is_active, started_by, from, until, minutes }
+    let Freeze { name, reason, workspaces, projects, started_by, until } = freeze;
+    wire::Freeze { name, workspaces, projects, reason, is_active, started_by, from, until, minutes }
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Config file workspace settings that have no equivalent in the Terraform Enterprise API.
 
 use config::{VcsConfig, WorkspaceConfig};
-use lifecycle::{AccessLevel, Refresh};
+use lifecycle::Refresh;
 use store::Origin;
 use wire::{FileSetting, FileSettings};
 
+use super::workspace_access::describe;
 use crate::jsonapi::Result;
 use crate::operation::{AuthorizedRequest, OnWorkspace, Plain};
 
@@ -26,19 +27,15 @@ pub(super) async fn show(
         )
     });
     Ok(Plain(FileSettings {
-        teams: block.access.iter().map(|(team, level)| setting(team, describe(*level))).collect(),
+        teams: block
+            .access
+            .iter()
+            .map(|(team, level)| setting(team, describe(level.permissions_in_file())))
+            .collect(),
         hooks: hooks.collect(),
         vcs: block.vcs.as_deref().map(vcs).unwrap_or_default(),
         schedules: schedules(block),
     }))
-}
-
-/// A grant of the API with the same name can download the state.
-const fn describe(level: AccessLevel) -> &'static str {
-    match level {
-        AccessLevel::Read => "read, without downloads or secrets",
-        AccessLevel::Plan | AccessLevel::Write | AccessLevel::Admin => level.as_str(),
-    }
 }
 
 fn setting(name: &str, value: impl std::fmt::Display) -> FileSetting {

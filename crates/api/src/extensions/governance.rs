@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use authz::Principal;
 use config::{ApprovalConfig, ChangeAction};
 use lifecycle::access::{Action, needed_to_unlock};
-use lifecycle::id::OrganizationId;
 use store::{Object, PolicySet};
 use wire::{ApprovalRule, Governance, PermittedUsers};
 
@@ -39,17 +38,12 @@ pub(super) async fn show(
     downstream.sort();
 
     let authorizer = &reader.user.authorizer;
-    let covers = |pattern: &String| {
-        workspace.organization == OrganizationId::CONFIG_FILE
-            && authorizer
-                .config
-                .bound_names_of(&workspace.name)
-                .any(|name| text::matches_wildcard(pattern, name))
-    };
+    let target = authorizer.target(&workspace);
     let mut freezes = Vec::new();
     for mut freeze in engine.freezes().into_iter().map(freeze) {
-        freeze.workspaces.retain(covers);
-        freezes.extend((!freeze.workspaces.is_empty()).then_some(freeze));
+        freeze.workspaces.retain(|pattern| target.matches(pattern));
+        freeze.projects.retain(|name| target.projects.contains(name));
+        freezes.extend((!freeze.workspaces.is_empty() || !freeze.projects.is_empty()).then_some(freeze));
     }
     let mut policy_sets: Vec<_> = authorizer.policy_sets_of(&workspace).map(|set| set.name.clone()).collect();
     for id in authorizer.policy_sets_of_api(&workspace) {

@@ -42,6 +42,7 @@ mod upgrade;
 mod users;
 mod vcs;
 mod working_tree;
+mod workspace_access;
 mod workspace_counts;
 pub(crate) mod workspace_notices;
 pub(crate) mod workspace_status;
@@ -161,6 +162,9 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/workspaces/{workspace}/governance", Action::Read)
             .summary("Reads a workspace's order, approval rules, freezes and policy sets.")
             .to(governance::show),
+        get("/api/signalbox/v1/workspaces/{workspace}/access", Action::Read)
+            .summary("Lists the teams and tokens that have access to a workspace, and what gives it to them.")
+            .to(workspace_access::list),
         get("/api/signalbox/v1/workspaces/{workspace}/permitted-users", Action::Read)
             .summary("Lists the users who may start, confirm and stop runs, or release the lock.")
             .to(governance::permitted_users),
@@ -285,6 +289,9 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/tokens", Token)
             .summary("Lists the tokens and sessions that the caller may revoke, with their last use.")
             .to(tokens::list),
+        post("/api/signalbox/v1/organizations/{organization}/bot-tokens", Visible)
+            .summary("Creates a token that reads the runs of some projects or workspaces, as far as the caller can.")
+            .to(tokens::create_for_bot),
         post("/api/signalbox/v1/tokens/{token}/actions/revoke", Own)
             .summary("Revokes a token, also one of the config file, and those that were made with it.")
             .conflicts()

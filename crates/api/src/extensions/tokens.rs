@@ -1,14 +1,17 @@
-//! Lists and revokes the tokens and sessions of anyone whom the caller manages.
+//! Lists and revokes the tokens and sessions of anyone whom the caller manages, and creates those of bots.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use authz::{Authorizer, KnownToken, Principal};
-use store::{AgentPool, Credential, Object, Run, Token, Workspace};
-use wire::{RevokedTokens, TokenRevocation, TokenStatus, UserRun};
+use admin::TokenRequest;
+use authz::{Authorizer, Bot, KnownToken, Principal};
+use store::{AgentPool, Credential, Object, Project, Run, Token, Workspace};
+use wire::{BotToken, NewBotToken, RevokedTokens, TokenRevocation, TokenStatus, UserRun};
 
 use crate::jsonapi::{ApiError, Result};
-use crate::operation::{Action, AuthorizedRequest, OnAccount, OnDaemon, OnKnownToken, OnUserTokens, Plain};
+use crate::operation::{
+    Action, AuthorizedRequest, InOrganization, OnAccount, OnDaemon, OnKnownToken, OnUserTokens, Plain,
+};
 use crate::reader::Reader;
 
 pub(super) async fn list(on: OnAccount, _: AuthorizedRequest) -> Result<Plain<Vec<TokenStatus>>> {
@@ -17,6 +20,21 @@ pub(super) async fn list(on: OnAccount, _: AuthorizedRequest) -> Result<Plain<Ve
 
 pub(super) async fn of_user(on: OnUserTokens<true>, _: AuthorizedRequest) -> Result<Plain<Vec<TokenStatus>>> {
     Ok(Plain(revocable(&on.reader, Some(&on.name)).await?))
+}
+
+pub(super) async fn create_for_bot(
+    InOrganization { reader, id, .. }: InOrganization,
+    request: AuthorizedRequest<NewBotToken>,
+) -> Result<Plain<BotToken>> {
+    let NewBotToken { name, projects, workspaces, expires_at } = request.body;
+    let made_with = reader.user.token().ok_or_else(ApiError::unauthorized)?.lineage();
+    let new = TokenRequest { description: name, expires_at, replace_existing: false, made_with };
+    let (made, token) =
+        reader.api.admin().create_bot_token(reader.user.principal(), id, &projects, &workspaces, new).await?;
+    let made = [KnownToken::Stored(Arc::new(made))];
+    let status =
+        documents(&reader, &reader.api.engine().authorizer(), &made).await?.pop().unwrap_or_default();
+    Ok(Plain(BotToken { token, status }))
 }
 
 pub(super) async fn revoke(
@@ -104,6 +122,7 @@ async fn documents(
     let has_pools = tokens.iter().any(|token| matches!(token.holder(), Principal::AgentPool(_)));
     let pools =
         if has_pools { reader.api.store().readable_objects::<AgentPool>().await? } else { Vec::new() };
+    let scopes = scopes(reader, tokens).await?;
     let mut descendants: HashMap<Credential, Vec<String>> = HashMap::new();
     for token in authorizer.all_tokens() {
         let KnownToken::Stored(token) = token else { continue };
@@ -117,6 +136,7 @@ async fn documents(
         let description = stored.map(|token| token.data.description.clone()).unwrap_or_default();
         let expires_at = stored.and_then(|token| token.data.expires_at);
         let (kind, holder) = match token.holder() {
+            Principal::Bot(bot) => ("bot", Some(bot.maker.to_owned())),
             Principal::Team(id) => ("team", authorizer.team(id).map(|team| team.name)),
             Principal::Organization(id) => {
                 ("organization", Some(authorizer.organization_name(id).to_owned()))
@@ -131,7 +151,11 @@ async fn documents(
         let status = match token.holder() {
             _ if authorizer.is_revoked(&token.credential()) => "revoked",
             _ if expires_at.is_some_and(|at| at <= engine.now()) => "expired",
-            Principal::User(user) if !authorizer.has_access(user) => "suspended",
+            Principal::User(user) | Principal::Bot(Bot { maker: user, .. })
+                if !authorizer.has_access(user) =>
+            {
+                "suspended"
+            }
             _ if authorizer.is_held(&token.credential()) => "held",
             _ => stored.and_then(|token| authorizer.pause_of(token, engine.now())).unwrap_or("valid"),
         };
@@ -139,6 +163,7 @@ async fn documents(
             id: token.credential().to_string(),
             kind: kind.to_owned(),
             holder: holder.unwrap_or_else(|| token.holder().name()),
+            reads: scopes.get(&token.credential()).cloned(),
             description,
             created_by: stored.map(|token| token.data.created_by.clone()),
             created_at: stored.map(|token| token.created_at),
@@ -150,4 +175,26 @@ async fn documents(
         }
     };
     Ok(tokens.iter().map(document).collect())
+}
+
+/// What each bot among these tokens reads, in words.
+async fn scopes(reader: &Reader, tokens: &[KnownToken]) -> Result<HashMap<Credential, String>> {
+    let bots = Vec::from_iter(tokens.iter().filter_map(|token| match token.holder() {
+        Principal::Bot(bot) => Some((token.credential(), bot)),
+        _ => None,
+    }));
+    if bots.is_empty() {
+        return Ok(HashMap::new());
+    }
+    let ids = Vec::from_iter(bots.iter().flat_map(|(_, bot)| bot.workspaces()));
+    let workspaces = reader.api.store().workspaces_with(&ids).await?;
+    let projects = reader.api.store().readable_objects::<Project>().await?;
+    let words = |bot: Bot<'_>| {
+        let own = bot.projects();
+        let projects = projects.iter().filter(|one| own.contains(&one.id)).map(|one| one.name().to_owned());
+        let workspaces =
+            bot.workspaces().into_iter().filter_map(|id| Some(workspaces.get(&id)?.name.clone()));
+        wire::selection(&Vec::from_iter(workspaces), &Vec::from_iter(projects))
+    };
+    Ok(bots.into_iter().map(|(token, bot)| (token, words(bot))).collect())
 }

@@ -332,6 +332,8 @@ impl PlainBody for wire::NewOverride {}
 impl PlainBody for wire::EndedFreeze {}
 impl PlainBody for wire::UnlinkedUser {}
 impl PlainBody for wire::TokenRevocation {}
+
+impl PlainBody for wire::NewBotToken {}
 impl PlainBody for wire::KeyRotation {}
 
 impl<T: PlainBody> JsonBody for T {

@@ -1,7 +1,8 @@
-//! Restricts run and run task tokens to their purpose, even where a user with the same permissions could see more.
+//! Restricts the tokens of runs, run tasks and bots to their purpose, even where a user with the same permissions could see more.
 //! Unrelated operations are denied by default.
 
 use authz::Principal;
+use axum::http::Method;
 use lifecycle::id::RunId;
 
 use super::audit::Actor;
@@ -15,6 +16,8 @@ use crate::reader::Reader;
 pub(crate) enum Purpose {
     /// Limited only by the token's permissions.
     Any,
+    /// A bot's token, which changes nothing, not even where readers may comment.
+    Reading,
     /// A run's token. Any module or provider in the run can use it, so it may only read shared state.
     States,
     /// A run task's token, held by an external service and limited to this run.
@@ -24,10 +27,13 @@ pub(crate) enum Purpose {
 impl Purpose {
     /// Checks that the token may call an operation that requires this permission. See also
     /// [`Declaration::allow_run_tokens`](super::Declaration::allow_run_tokens).
-    pub(super) fn admit(self, permission: Permission, allow_run_tokens: bool) -> Result<()> {
+    pub(super) fn admit(self, method: &Method, permission: Permission, allow_run_tokens: bool) -> Result<()> {
         match (self, permission) {
+            (Self::Reading, _) if !method.is_safe() => {
+                Err(ApiError::other_purpose("the token of a bot only reads runs, plans and logs"))
+            }
             _ if allow_run_tokens => Ok(()),
-            (Self::Any, _)
+            (Self::Any | Self::Reading, _)
             | (
                 Self::States,
                 Permission::Workspace(Action::ReadState | Action::ViewState | Action::ViewOutputs),
@@ -55,7 +61,7 @@ impl Purpose {
         let is_harmless =
             ["outputs", "current_state_version", "organization", "entitlement_set"].contains(&name);
         match self {
-            Self::Any => true,
+            Self::Any | Self::Reading => true,
             Self::States => is_harmless,
             // Resources included from the task's own run belong to that run.
             Self::Review(_) => is_harmless || !allow_run_tokens,
@@ -92,6 +98,7 @@ impl Bearer for Reader {
         match self.user.principal() {
             Principal::Run(_) => Purpose::States,
             Principal::Task(_, acting) => Purpose::Review(acting.run),
+            Principal::Bot(_) => Purpose::Reading,
             Principal::User(_)
             | Principal::Team(_)
             | Principal::Organization(_)

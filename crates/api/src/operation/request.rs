@@ -132,7 +132,7 @@ impl Rules {
     {
         let caller = S::Permission::authenticate(api, request.headers())?;
         let purpose = caller.purpose();
-        purpose.admit(self.permission, self.allow_run_tokens)?;
+        purpose.admit(request.method(), self.permission, self.allow_run_tokens)?;
         let actor = self.auditor.is_some().then(|| caller.actor());
         let names = names(request).await?;
         let scope = S::resolve(caller, values(&names), permission).await?;

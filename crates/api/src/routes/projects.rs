@@ -96,7 +96,8 @@ impl Reader {
             let teams = store.objects::<TeamProjectAccess>(&ObjectFilter::within(one.id), first).await?.total;
             let view = project::View {
                 organization: authorizer.organization_name(one.organization),
-                rights: authorizer.project_permissions(self.user.principal(), one.organization, one.id),
+                rights: authorizer.project_permissions(self.user.principal(), one.organization, one.id)
+                    | ProjectPermissionSet::READ,
                 default_mode: authorizer.organization_execution_mode(one.organization),
                 workspaces,
                 teams,
@@ -136,14 +137,8 @@ async fn list(on: OnOrganization, request: AuthorizedRequest) -> Result<Page<Pro
         search: request.query.get("q").map(str::to_owned),
         ..ObjectFilter::within(on.id)
     };
-    let mut visible = Vec::new();
-    for project in on.reader.api.store().all_matching::<Project>(&filter).await? {
-        let rights =
-            on.reader.user.authorizer.project_permissions(on.reader.user.principal(), on.id, project.id);
-        if rights.contains(ProjectPermissionSet::READ) || on.reader.workspaces_in(&project).await? > 0 {
-            visible.push(project);
-        }
-    }
+    let all = on.reader.api.store().all_matching::<Project>(&filter).await?;
+    let visible = on.reader.api.admin().readable_projects(on.reader.user.principal(), on.id, all).await?;
     let found = paginate(request.page, visible);
     Ok(request.paged(found.total, on.reader.project_documents(&found.items).await?))
 }
@@ -221,6 +216,9 @@ async fn change(
     let inherited = on.reader.user.authorizer.organization_execution_mode(on.project.organization);
     apply(request.body.data.attributes, inherited, &mut name, &mut data)?;
     let admin = on.reader.api.admin();
+    if name != on.project.name {
+        admin.check_may_rename(&on.project)?;
+    }
     admin.check_default_execution_mode(&on.project, data.default_execution_mode.unwrap_or(inherited)).await?;
     let change = move |project: &mut Object<Project>| {
         (project.name, project.data) = (name, data);

@@ -10,8 +10,11 @@ pub(crate) enum FreezeCommand {
     /// Plans continue, and running applies finish. The freeze survives restarts.
     Start {
         /// Names or patterns of workspaces, such as 'prod-*'
-        #[arg(required = true, value_name = "PATTERN")]
+        #[arg(required_unless_present = "projects", value_name = "PATTERN")]
         workspaces: Vec<String>,
+        /// Also freeze the workspaces of this project; can be repeated
+        #[arg(long = "project", value_name = "NAME")]
+        projects: Vec<String>,
         /// Why applies are frozen; every user sees it
         #[arg(long)]
         reason: String,
@@ -23,7 +26,7 @@ pub(crate) enum FreezeCommand {
     ///
     /// Names the applies that start as a result.
     End {
-        /// The freeze's name, or its only pattern. Default: the only one
+        /// The freeze's name, or its only pattern or project. Default: the only one
         #[arg(value_name = "FREEZE")]
         name: Option<String>,
         /// Only name the applies, and keep the freeze

@@ -210,7 +210,7 @@ pub(crate) struct NotificationOptions {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TeamAccessCommand {
-    /// List the teams that have access to a workspace
+    /// List everyone who has access to a workspace, and through what
     #[command(alias = "ls")]
     List {
         #[command(flatten)]

@@ -10,7 +10,7 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use lifecycle::controls::Freeze;
 
-use super::patterns::workspace_patterns;
+use super::patterns::{projects, workspace_patterns};
 use super::schedules::schedule;
 use super::team::unknown;
 use crate::context::{Context, Issue};
@@ -54,6 +54,7 @@ pub(crate) fn approval(
     let (span, what) = (block.header(), format!("the rule {}", quoted(name)));
     let fields = Fields::read(&block.body, what.clone(), &span, &APPROVAL, context);
     let workspaces = workspace_patterns(&fields, &what, context);
+    let projects = projects(&fields, context);
     let teams = teams(&fields, "teams", context);
     let count = fields.integer("count", 1..=20, context).and_then(|count| count.try_into().ok()).unwrap_or(1);
     if let Some(most) = people.most_in(&teams).filter(|most| *most < count) {
@@ -79,6 +80,7 @@ pub(crate) fn approval(
     Some(ApprovalConfig {
         name: name.to_owned(),
         workspaces: workspaces?,
+        projects,
         teams,
         count,
         forge_reviews: fields.optional("forge_reviews", context).unwrap_or(false),
@@ -91,6 +93,7 @@ pub(crate) fn freeze(name: &str, block: &Block<'_>, context: &mut Context<'_>) -
     let (span, what) = (block.header(), format!("the freeze {}", quoted(name)));
     let fields = Fields::read(&block.body, what.clone(), &span, &FREEZE, context);
     let workspaces = workspace_patterns(&fields, &what, context);
+    let projects = projects(&fields, context);
     let cron: Option<String> = fields.optional("cron", context);
     // This also checks the time zone.
     let minutes = schedule(cron.as_deref().unwrap_or("* * * * *"), &fields, context)?;
@@ -115,7 +118,7 @@ pub(crate) fn freeze(name: &str, block: &Block<'_>, context: &mut Context<'_>) -
     let reason = reason(&fields, context);
     let workspaces = workspaces?.iter().map(|pattern| pattern.as_str().to_owned()).collect();
     Some(FreezeConfig {
-        freeze: Freeze { name: name.to_owned(), reason, workspaces, started_by: None, until },
+        freeze: Freeze { name: name.to_owned(), reason, workspaces, projects, started_by: None, until },
         from,
         minutes: cron.map(|_| minutes),
         override_teams: override_teams(&fields, context).unwrap_or_else(|| vec![OWNERS.to_owned()]),

@@ -1,5 +1,6 @@
 //! Decoders for config blocks, with one module per block type.
 
+mod access;
 mod agent_pool;
 mod cluster;
 mod command_options;

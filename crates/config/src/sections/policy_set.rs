@@ -7,7 +7,7 @@ use hcl_reader::Block;
 
 use super::connection::{Connections, forge_link};
 use super::labels::only_label;
-use super::patterns::workspace_patterns;
+use super::patterns::{projects, workspace_patterns};
 use super::settings::{hide_sensitive_literals, parameters};
 use super::source::repository;
 use crate::context::{Context, Issue};
@@ -41,6 +41,7 @@ pub(crate) fn policy_set(
         None => Some(String::new()),
         Some(_) => fields.optional("policies_path", context).map(|Subdirectory(path)| path),
     };
+    let projects = projects(&fields, context);
     let workspaces = workspace_patterns(&fields, &format!("the policy set {}", quoted(name)), context)?;
     let time_limit = fields.optional::<Duration>("time_limit", context).unwrap_or(TIME_LIMIT);
     if let (false, Some(node)) = (TIME_LIMITS.contains(&time_limit), fields.node("time_limit")) {
@@ -56,6 +57,7 @@ pub(crate) fn policy_set(
         source: source?,
         policies_path: policies_path?,
         workspaces,
+        projects,
         time_limit,
         opa,
         parameters,

@@ -5,9 +5,9 @@ use std::rc::Rc;
 use hcl_functions::{Node, Value};
 use hcl_reader::Block;
 use indexmap::IndexMap;
-use lifecycle::AccessLevel;
 use lifecycle::retention::Retention;
 
+use super::access::access;
 use super::agent_pool::selected_pool;
 use super::command_options::command_options;
 use super::connection::Connections;
@@ -26,14 +26,10 @@ use super::schedules::{drift_detection, schedules};
 use super::settings::{environment, hide_sensitive_literals, variables, warn_about_variables_set_twice};
 use super::source::source;
 use super::tags::{tag_names, tags};
-use super::team::unknown;
 use super::variable_set::attached_sets;
 use super::vcs::vcs;
-use crate::context::{Context, Issue, Scope, Span};
-use crate::decode::{Decode, mismatch};
-use crate::diagnostic::Code;
+use crate::context::{Context, Scope, Span};
 use crate::fields::Fields;
-use crate::identities::OWNERS;
 use crate::model::{DiscoverBlock, UpstreamEntries, WorkspaceConfig};
 use crate::schema::WORKSPACE;
 use crate::suggest::quoted;
@@ -204,26 +200,4 @@ fn workspace(
         hooks,
         defined_at: context.defined_at(span),
     })
-}
-
-fn access(fields: &Fields<'_>, context: &mut Context<'_>) -> IndexMap<String, AccessLevel> {
-    let mut access = IndexMap::new();
-    let Some(node) = fields.node("access") else { return access };
-    let Value::Map(entries) = &node.value else {
-        return mismatch(node, "access", "a map", context).unwrap_or(access);
-    };
-    for entry in entries.iter() {
-        let level = AccessLevel::decode(&entry.value, &format!("access.{}", entry.key), context);
-        if entry.key == OWNERS {
-            let message =
-                format!("the team {} has every permission without being listed here", quoted(OWNERS));
-            let issue = Issue::warning(Code::NoEffect, &entry.key_span, message).label("without effect");
-            context.report(issue.help("remove it"));
-        } else if !context.names.teams.contains_key(&entry.key) {
-            unknown("team", &entry.key, &entry.key_span, |names| &names.teams, context);
-        } else if let Some(level) = level {
-            access.insert(entry.key.clone(), level);
-        }
-    }
-    access
 }

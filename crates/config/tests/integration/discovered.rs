@@ -148,8 +148,8 @@ fn a_moved_root_is_bound_by_the_names_of_its_places() {
         let config = expand(&config, [here, returned, present("live-dev-app")]);
         assert_eq!(Vec::from_iter(config.names_of("live-dev-db")), ["live-dev-db", "live-prod-db"]);
         assert_eq!(Vec::from_iter(config.names_of("live-dev-app")), ["live-dev-app"]);
-        let sets =
-            ["live-dev-db", "live-dev-dns", "live-dev-app"].map(|name| config.policy_sets_of(name).count());
+        let sets = ["live-dev-db", "live-dev-dns", "live-dev-app"]
+            .map(|name| config.policy_sets_of(&config.target(name, None)).count());
         assert_eq!(sets, [1, 1, 0]);
         assert_eq!(dependencies(&config, "audit").len(), if presence == Presence::Present { 2 } else { 0 });
     }

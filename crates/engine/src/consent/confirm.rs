@@ -124,6 +124,6 @@ impl Context {
             return Ok(false);
         }
         let workspace = self.store.workspace(run.workspace).await?;
-        Ok(!run.approvals().is_empty() || rules_of(&self.config(), &workspace).next().is_some())
+        Ok(!run.approvals().is_empty() || rules_of(&self.authorizer(), &workspace).next().is_some())
     }
 }

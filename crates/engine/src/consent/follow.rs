@@ -36,8 +36,9 @@ impl Context {
         let workspace = self.store.workspace(run.workspace).await?;
         let is_settled = (run.facts.consent == Consent::None || approvals.was_unapproved)
             && knows_authors(approvals)
-            && !(lacks_reviews(run) && rules_of(&self.config(), &workspace).any(|rule| rule.forge_reviews));
-        let awaits_record = !is_settled && rules_of(&self.config(), &workspace).next().is_some();
+            && !(lacks_reviews(run)
+                && rules_of(&self.authorizer(), &workspace).any(|rule| rule.forge_reviews));
+        let awaits_record = !is_settled && rules_of(&self.authorizer(), &workspace).next().is_some();
         if !(may_auto_apply || is_confirmed || run.state.is_apply_queued() || awaits_record) {
             return Ok(Followed::Unchanged(Decision::OFF));
         }

@@ -1,7 +1,7 @@
 //! The freezes that owners start and end. Callers check that permission.
 
 use jiff::Timestamp;
-use lifecycle::controls::Freeze;
+use lifecycle::controls::{Freeze, Target};
 use lifecycle::id::{OrganizationId, RunId};
 
 use crate::request::check_text;
@@ -20,6 +20,14 @@ pub struct ListedFreeze {
     pub from: Option<Timestamp>,
     /// A block's cron expression and time zone.
     pub minutes: Option<String>,
+}
+
+/// Names the freeze in the request's entry of the audit log.
+fn audit(freeze: &Freeze) {
+    store::audit_fact("name", freeze.name.as_str());
+    store::audit_fact("workspaces", freeze.workspaces.clone());
+    store::audit_fact("projects", freeze.projects.clone());
+    store::audit_fact("reason", freeze.reason.as_str());
 }
 
 impl Engine {
@@ -41,7 +49,7 @@ impl Engine {
     /// Stores a freeze under a new name, and returns it. No apply that it covers launches after this returns.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`] without a reason, for an end in the past, or for a pattern that matches no workspace.
+    /// [`Refusal::Invalid`] without a reason, for an end in the past, a pattern that matches no workspace, or an unknown project.
     pub async fn start_freeze(&self, mut freeze: Freeze) -> Result<Freeze, Refusal> {
         let invalid = |pointer, detail: &str| Err(Refusal::Invalid { pointer, detail: detail.to_owned() });
         check_text("/reason", &freeze.reason)?;
@@ -54,21 +62,25 @@ impl Engine {
         }
         let mut workspaces = self.store().workspaces().await?;
         workspaces.retain(|workspace| workspace.organization == OrganizationId::CONFIG_FILE);
-        let config = self.config();
-        let names = || workspaces.iter().flat_map(|one| config.bound_names_of(&one.name));
-        let is_unused = |pattern: &&String| !names().any(|name| text::matches_wildcard(pattern, name));
+        let authorizer = self.authorizer();
+        if let Some(name) = freeze.projects.iter().find(|name| !authorizer.has_project(name)) {
+            return invalid("/projects", &format!("there is no project {name:.100?}, so nothing was frozen"));
+        }
+        let targets = Vec::from_iter(workspaces.iter().map(|one| authorizer.target(one)));
+        let is_unused = |pattern: &&String| !targets.iter().any(|target| target.matches(pattern));
         if let Some(pattern) = freeze.workspaces.iter().find(is_unused) {
             return invalid(
                 "/workspaces",
                 &format!("no workspace matches {pattern:?}, so nothing was frozen"),
             );
         }
-        if freeze.workspaces.is_empty() {
-            return invalid("/workspaces", "name the workspaces, or `*` for all");
+        if freeze.workspaces.is_empty() && freeze.projects.is_empty() {
+            return invalid("/workspaces", "name the workspaces or projects, or `*` for all");
         }
         // An override is recorded under the name, so no name may be used twice.
         let entropy = RunId::generate().to_string().to_lowercase();
         freeze.name = format!("{}{}", Freeze::MANUAL, &entropy[entropy.len() - 8..]);
+        audit(&freeze);
         self.change_freezes(|all| {
             all.push(freeze.clone());
             match all.len() {
@@ -85,12 +97,14 @@ impl Engine {
     /// # Errors
     /// [`Refusal::Conflict`] for a block of the config file, or an unknown name.
     pub async fn end_freeze(&self, name: &str) -> Result<(), Refusal> {
-        self.change_freezes(|all| match all.extract_if(.., |freeze| freeze.name == name).count() {
-            0 if self.config().freezes.contains_key(name) => Err(Refusal::Conflict(format!(
-                "the freeze {name} is defined in the config file; change it there"
-            ))),
-            0 => Err(Refusal::Conflict(format!("there is no freeze {name:.100}"))),
-            _ => Ok(()),
+        self.change_freezes(|all| {
+            match all.extract_if(.., |freeze| freeze.name == name).inspect(audit).count() {
+                0 if self.config().freezes.contains_key(name) => Err(Refusal::Conflict(format!(
+                    "the freeze {name} is defined in the config file; change it there"
+                ))),
+                0 => Err(Refusal::Conflict(format!("there is no freeze {name:.100}"))),
+                _ => Ok(()),
+            }
         })
         .await
     }
@@ -115,13 +129,14 @@ impl Engine {
         Ok(writing.await.unwrap_or(Err(store::Error::Closed))?)
     }
 
-    /// A rule or a freeze that covers the name `old`, but not the `new` one, if there is one.
-    pub fn control_left(&self, old: &str, new: Option<&str>) -> Option<String> {
+    /// A rule, a freeze or a project's policy set that covers `old`, but not `new`, if there is one.
+    pub fn control_left(&self, old: &Target, new: &Target) -> Option<String> {
         let config = self.config();
-        let is_left = |covers: &dyn Fn(&str) -> bool| covers(old) && !new.is_some_and(covers);
-        let rule = config.approvals.values().find(|rule| is_left(&|name| rule.covers(name)));
-        let freeze = self.freezes().into_iter().find(|one| is_left(&|name| one.freeze.covers(name)));
+        let rule = config.approvals.values().find(|rule| rule.covers(old) && !rule.covers(new));
+        let freeze = self.freezes().into_iter().find(|one| one.freeze.covers(old) && !one.freeze.covers(new));
+        let set = config.policy_sets.values().find(|set| old.is_in(&set.projects) && !set.applies_to(new));
         rule.map(|rule| format!("the rule {}", rule.name))
             .or_else(|| Some(format!("the freeze {}", freeze?.freeze.name)))
+            .or_else(|| Some(format!("the policy set {}", set?.name)))
     }
 }

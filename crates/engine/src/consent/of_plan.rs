@@ -29,7 +29,7 @@ pub(crate) async fn approvals_of(
     plan: &PlanSummary,
 ) -> Result<(Approvals, Option<Object<Comment>>), store::Error> {
     let mut approvals = Approvals::default();
-    let is_covered = rules_of(&context.config(), workspace).next().is_some();
+    let is_covered = rules_of(&context.authorizer(), workspace).next().is_some();
     let Some(json) =
         plan.plan_json.filter(|_| !run.facts.plan_only && (is_covered || run.facts.cause.is_automatic()))
     else {

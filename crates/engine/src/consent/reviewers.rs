@@ -26,7 +26,7 @@ impl Context {
                     let login = login_of(config, repository, &user)?.clone();
                     Some((user, login))
                 };
-                let rules = rules_of(config, workspace).filter(|rule| rule.forge_reviews);
+                let rules = rules_of(&authorizer, workspace).filter(|rule| rule.forge_reviews);
                 let present = Approvers::from_iter(rules.map(|rule| {
                     let users = approvers(&authorizer, rule, workspace).into_iter().filter_map(linked);
                     (rule.name.clone(), users.collect())

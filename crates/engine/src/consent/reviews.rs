@@ -65,7 +65,7 @@ async fn read(
 ) -> Result<Vec<Review>, Error> {
     let MergedPlan { context, repository, .. } = plan;
     let Some(forge) = repository.forge.as_deref() else { return Ok(Vec::new()) };
-    let is_judged = rules_of(&context.config(), workspace).any(|rule| rule.forge_reviews);
+    let is_judged = rules_of(&context.authorizer(), workspace).any(|rule| rule.forge_reviews);
     let mut accounts = BTreeMap::<i64, Given>::new();
     for record in merged {
         if is_judged && record.closed.as_ref().is_some_and(Closed::lacks_merge_time) {

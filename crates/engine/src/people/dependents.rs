@@ -39,7 +39,7 @@ impl Engine {
         workspaces.sort_by(|one, other| one.name.cmp(&other.name));
         let mut short: BTreeMap<_, Vec<String>> = BTreeMap::new();
         for workspace in &workspaces {
-            for rule in rules_of(&authorizer.config, workspace) {
+            for rule in rules_of(&authorizer, workspace) {
                 let mut others = approvers(&authorizer, rule, workspace);
                 if others.remove(user) && others.len() <= rule.count {
                     short

@@ -6,8 +6,8 @@ use authz::{Authorizer, Principal};
 use config::{ApprovalConfig, ChangeAction, ChangeFilter, Config};
 use lifecycle::access::{Action, DAEMON};
 use lifecycle::approvals::{Authors, Requirement};
-use lifecycle::controls::{Controls, Freeze};
-use lifecycle::id::{OrganizationId, RunId};
+use lifecycle::controls::{Controls, Freeze, Target};
+use lifecycle::id::RunId;
 use review::Review;
 use store::{PlanSummary, Run, Workspace};
 use watcher_rules::discovery::Proposals;
@@ -22,34 +22,29 @@ use crate::run_data::stored_plan;
 const MAX_CACHED: usize = 20_000;
 
 /// The rules that cover a workspace, whatever its plan.
-pub(crate) fn rules_of<'c>(
-    config: &'c Config,
-    workspace: &'c Workspace,
-) -> impl Iterator<Item = &'c ApprovalConfig> {
-    let is_bound = workspace.organization == OrganizationId::CONFIG_FILE;
-    config
-        .approvals
-        .values()
-        .filter(move |rule| is_bound && config.bound_names_of(&workspace.name).any(|name| rule.covers(name)))
+pub(crate) fn rules_of<'a>(
+    authorizer: &'a Authorizer,
+    workspace: &Workspace,
+) -> impl Iterator<Item = &'a ApprovalConfig> + use<'a> {
+    let target = authorizer.target(workspace);
+    authorizer.config.approvals.values().filter(move |rule| rule.covers(&target))
 }
 
 impl Engine {
     /// The approval rules that cover a workspace, whatever its plan.
     pub fn approval_rules(&self, workspace: &Workspace) -> Vec<ApprovalConfig> {
-        rules_of(&self.config(), workspace).cloned().collect()
+        rules_of(&self.authorizer(), workspace).cloned().collect()
     }
-}
-
-fn covers(config: &Config, freeze: &Freeze, workspace: &Workspace) -> bool {
-    workspace.organization == OrganizationId::CONFIG_FILE
-        && config.bound_names_of(&workspace.name).any(|name| freeze.covers(name))
 }
 
 impl Context {
     /// The current freezes of a workspace.
     pub(crate) fn freezes_of(&self, workspace: &Workspace) -> Vec<Freeze> {
-        let (config, mut freezes) = (self.config(), self.current_freezes());
-        freezes.retain(|freeze| covers(&config, freeze, workspace));
+        let mut freezes = self.current_freezes();
+        if !freezes.is_empty() {
+            let target = self.authorizer().target(workspace);
+            freezes.retain(|freeze| freeze.covers(&target));
+        }
         freezes
     }
 
@@ -60,12 +55,12 @@ impl Context {
     }
 
     /// See [`Controls::freeze_terms`].
-    fn freeze_terms(&self, workspace: &Workspace) -> BTreeMap<String, Option<String>> {
+    fn freeze_terms(&self, workspace: &Target) -> BTreeMap<String, Option<String>> {
         let config = self.config();
         let started = self.settings.freezes.started();
         let blocks = config.freezes.values().map(|block| (&block.freeze, block.times()));
         let entry = |(freeze, times): (&Freeze, String)| {
-            (freeze.name.clone(), covers(&config, freeze, workspace).then_some(times))
+            (freeze.name.clone(), freeze.covers(workspace).then_some(times))
         };
         started.iter().map(|freeze| (freeze, String::new())).chain(blocks).map(entry).collect()
     }
@@ -77,16 +72,15 @@ impl Context {
         workspace: &Workspace,
         plan: Option<&PlanSummary>,
     ) -> Result<Controls, store::Error> {
-        let other_names = self.config().bound_names_of(&workspace.name).skip(1).map(str::to_owned).collect();
-        let mut controls =
-            Controls { freezes: self.freezes_of(workspace), other_names, ..Controls::default() };
+        let target = self.authorizer().target(workspace);
+        let mut controls = Controls { freezes: self.freezes_of(workspace), target, ..Controls::default() };
         if !controls.freezes.is_empty() || plan.is_some_and(|plan| !plan.approvals.frozen_by.is_empty()) {
-            controls.freeze_terms = self.freeze_terms(workspace);
+            controls.freeze_terms = self.freeze_terms(&controls.target);
         }
         let (authorizer, Some(plan)) = (self.authorizer(), plan.filter(|_| !run.facts.plan_only)) else {
             return Ok(controls);
         };
-        for rule in rules_of(&authorizer.config, workspace) {
+        for rule in rules_of(&authorizer, workspace) {
             if self.has_change(plan, &rule.filter).await? {
                 let (members, authors) =
                     (approvers(&authorizer, rule, workspace), authors(&authorizer, run, plan));
@@ -105,7 +99,9 @@ impl Context {
         runs: &[RunId],
         roots: &Proposals,
     ) -> Result<HashMap<RunId, (Forecast, Vec<Needed>)>, store::Error> {
-        let (config, mut found) = (self.config(), HashMap::new());
+        let authorizer = self.authorizer();
+        let config = &authorizer.config;
+        let mut found = HashMap::new();
         let has_controls = !(config.approvals.is_empty() && self.current_freezes().is_empty());
         if runs.is_empty() || !has_controls && !self.store.has_flags().await? {
             return Ok(found);
@@ -132,19 +128,15 @@ impl Context {
                         .name_for(&roots.workspaces.get(&workspace.name)?.root()?.id),
                 )
             };
-            let new_name = new_name();
+            let new_place = new_name().map(|name| Target::named(&name)).unwrap_or_default();
             let is_frozen = !self.freezes_of(workspace).is_empty()
-                || self
-                    .current_freezes()
-                    .iter()
-                    .any(|freeze| new_name.iter().any(|name| freeze.covers(name)));
+                || self.current_freezes().iter().any(|freeze| freeze.covers(&new_place));
             let own = flags.get(&workspace.id).and_then(|flags| flags.last()).map(|flag| flag.kind);
             let flag =
                 own.map(Flagged::Own).or(upstream.contains_key(&workspace.id).then_some(Flagged::Upstream));
             let mut needed = BTreeSet::new();
-            let of_place =
-                config.approvals.values().filter(|rule| new_name.iter().any(|name| rule.covers(name)));
-            for rule in Vec::from_iter(rules_of(&config, workspace).chain(of_place)) {
+            let of_place = config.approvals.values().filter(|rule| rule.covers(&new_place));
+            for rule in Vec::from_iter(rules_of(&authorizer, workspace).chain(of_place)) {
                 if self.has_change(plan, &rule.filter).await? {
                     // A flag or a first plan is a warning, which no review covers.
                     let takes_reviews =

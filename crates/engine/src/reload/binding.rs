@@ -3,7 +3,7 @@
 use config::{ApprovalConfig, Config};
 use jiff::Timestamp;
 use lifecycle::approvals::{Approvals, Requirement, Tally};
-use lifecycle::controls::Freeze;
+use lifecycle::controls::{Freeze, Target};
 use lifecycle::readiness::{Blocker, Readiness};
 
 /// The rules and freezes that cover a workspace.
@@ -25,15 +25,12 @@ pub struct Release {
 
 impl<'a> Binding<'a> {
     /// `started` has the freezes that users have started.
-    pub(super) fn of(config: &'a Config, started: &'a [Freeze], workspace: &str, now: Timestamp) -> Self {
-        let names = || config.bound_names_of(workspace);
+    pub(super) fn of(config: &'a Config, started: &'a [Freeze], workspace: &Target, now: Timestamp) -> Self {
         let blocks = config.freezes.values().map(|block| (&block.freeze, block.is_active(now)));
         let freezes = started.iter().map(|freeze| (freeze, true)).chain(blocks);
         Self {
-            rules: config.approvals.values().filter(|rule| names().any(|name| rule.covers(name))).collect(),
-            freezes: freezes
-                .filter(|(freeze, _)| freeze.lasts_at(now) && names().any(|name| freeze.covers(name)))
-                .collect(),
+            rules: config.approvals.values().filter(|rule| rule.covers(workspace)).collect(),
+            freezes: freezes.filter(|(freeze, _)| freeze.lasts_at(now) && freeze.covers(workspace)).collect(),
         }
     }
 
@@ -125,7 +122,7 @@ mod tests {
     }
 
     fn binding(config: &Config) -> Binding<'_> {
-        Binding::of(config, &[], "w", Timestamp::UNIX_EPOCH)
+        Binding::of(config, &[], &Target::named("w"), Timestamp::UNIX_EPOCH)
     }
 
     /// What a change does to a plan that `by` has confirmed. `u1` and `u2` may approve, and `u2` is its author.

@@ -28,6 +28,7 @@ impl Engine {
         synced: &SyncReport,
     ) -> Result<Vec<ControlChange>, store::Error> {
         let (context, running, now) = (&self.context, self.config(), self.now());
+        let authorizer = self.authorizer();
         let started = context.settings.freezes.started();
         let new_names: HashMap<_, _> = synced.renamed.iter().map(|(old, new)| (old, new)).collect();
         let mut workspaces = context.store.workspaces().await?;
@@ -41,8 +42,11 @@ impl Engine {
         let mut changes = Vec::new();
         for workspace in &workspaces {
             let name = new_names.get(&workspace.name).copied().unwrap_or(&workspace.name);
-            let before = Binding::of(&running, &started, &workspace.name, now);
-            let after = Binding::of(new, &started, name, now);
+            let stored = authorizer.project_name(workspace.project);
+            let had_project = running.block_of(&workspace.name).is_some_and(|block| block.project.is_some());
+            let is_placed = new.block_of(name).is_some_and(|block| had_project || block.project.is_some());
+            let before = Binding::of(&running, &started, &running.target(&workspace.name, stored), now);
+            let after = Binding::of(new, &started, &new.target(name, stored.filter(|_| !is_placed)), now);
             if before == after {
                 continue;
             }

@@ -115,7 +115,13 @@ impl WorkspaceSettings {
         // The first account with an address keeps it.
         change.user.take_if(|user| before.users.contains_key(&user.name));
         let mut derived = with(&before, &change);
-        let Expanded { mut config, invalid, error, .. } = running.expand(&derived);
+        let Expanded { mut config, mut invalid, mut error, .. } = running.expand(&derived);
+        for (_, one) in &change.changed {
+            if let Some(problem) = config.block_of(&one.name).and_then(|new| running.change_of_project(new)) {
+                invalid.insert(one.name.clone());
+                error = problem;
+            }
+        }
         let refused: Vec<_> = change.changed.extract_if(.., |(_, one)| invalid.contains(&one.name)).collect();
         if !refused.is_empty() {
             omitted = Omitted { names: refused.into_iter().map(|(_, one)| one.name).collect(), error };

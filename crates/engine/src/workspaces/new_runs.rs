@@ -67,7 +67,10 @@ impl WorkspaceSettings {
         }
         let block = self.config().with_root(&workspace.name, root);
         let block = block.ok_or_else(|| {
-            Refusal::Conflict(format!("the block of {} is invalid for {}", workspace.name, root.id))
+            Refusal::Conflict(format!(
+                "the block of {} is invalid for {}, or gives it another project there",
+                workspace.name, root.id
+            ))
         })?;
         Ok(self.of_block(workspace, &block).await?)
     }

@@ -35,6 +35,10 @@ pub(super) fn run(command: AdminCommand, global: &Global, output: Output) -> Res
         AdminCommand::Token(TokenCommand::New { user, agent_pool }) => {
             token::new(&user, agent_pool, output).map(|()| Exit::Success.into())
         }
+        AdminCommand::Token(TokenCommand::Bot { name, projects, workspaces, expires }) => {
+            let new = wire::NewBotToken { name, projects, workspaces, expires_at: expires };
+            run_async(cli::token::bot(&new, &Context::new(global, output)?)).map(|()| Exit::Success.into())
+        }
         AdminCommand::Token(TokenCommand::List { user }) => {
             run_async(cli::token::list(user.as_deref(), &Context::new(global, output)?))
                 .map(|()| Exit::Success.into())

@@ -37,9 +37,17 @@ impl Token {
     /// The parent of users' tokens.
     pub const USERS: &str = "users";
 
+    /// How the principal of a bot's token begins.
+    pub const BOT: &str = "bot:";
+
+    /// Whether it has the permissions of this user, or a part of them.
+    pub fn acts_for(&self, user: &str) -> bool {
+        self.who == user || self.who.starts_with(Self::BOT) && self.created_by == user
+    }
+
     /// Whether a browser holds it.
     pub fn is_session(&self) -> bool {
-        self.description == lifecycle::access::SESSION_DESCRIPTION
+        self.description == lifecycle::access::SESSION_DESCRIPTION && !self.who.starts_with(Self::BOT)
     }
 }
 
@@ -144,23 +152,25 @@ impl Tracked for TokenUse {
 pub enum TokenSelection {
     /// The token with this ID.
     One(TokenId),
-    /// The tokens that act as this user.
+    /// The tokens that [act for](Token::acts_for) this user.
     HeldBy(String),
     /// The tokens of anyone that descend from this credential.
     MadeWith(Credential),
-    /// The tokens that act as this user, and descend from this credential.
+    /// The tokens that act for this user, and descend from this credential.
     HeldAndMadeWith(String, Credential),
 }
 
 impl TokenSelection {
     /// Whether the token is selected.
     pub fn covers(&self, token: &Object<Token>) -> bool {
-        let Token { who, made_with, .. } = &token.data;
+        let made_with = &token.data.made_with;
         match self {
             Self::One(id) => token.id == *id,
-            Self::HeldBy(user) => who == user,
+            Self::HeldBy(user) => token.data.acts_for(user),
             Self::MadeWith(credential) => made_with.contains(credential),
-            Self::HeldAndMadeWith(user, credential) => who == user && made_with.contains(credential),
+            Self::HeldAndMadeWith(user, credential) => {
+                token.data.acts_for(user) && made_with.contains(credential)
+            }
         }
     }
 }

@@ -98,8 +98,8 @@ pub struct Workspace {
     pub origin: Origin,
     /// The manual lock. While it is set, only plan-only runs start.
     pub lock: Option<Lock>,
-    /// The access level of each team, from the config file. After removal it lasts until a day after the runs in
-    /// progress have finished, so that teams can see the results, and is then empty.
+    /// The access level of each team, from the config file. After removal it lasts while resources remain, and until a day
+    /// after the last run has finished, so that teams can see the result. Then it is empty.
     pub access: BTreeMap<String, AccessLevel>,
     /// The newest state version, if there is any.
     pub current_state_version: Option<StateVersionId>,
@@ -194,6 +194,8 @@ pub enum Visibility {
     Teams(Vec<String>),
     /// The union of several sets.
     Any(Vec<Visibility>),
+    /// The intersection of several sets.
+    Every(Vec<Visibility>),
     /// Workspaces in this organization.
     Organization(OrganizationId),
     /// Workspaces in any of these projects.

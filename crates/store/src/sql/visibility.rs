@@ -5,20 +5,18 @@ use jiff::{SignedDuration, Timestamp};
 use super::push_in;
 use super::read::time;
 use crate::db::Statement;
-use lifecycle::access::DAEMON;
-
 use crate::record::Visibility;
 
 /// How long teams retain access to a removed workspace after its last run finishes.
 const ACCESS_GRACE_PERIOD: SignedDuration = SignedDuration::from_hours(24);
 
 /// Appends a condition that [`Workspace::access`](crate::Workspace::access) still applies to the workspace aliased `w`.
-/// A destroy run queued after the removal restores access only if the daemon queued it, for a deleted root.
+/// A removed workspace keeps it while it has resources, so that its team can destroy them, and then until they have seen the result.
 pub(super) fn push_access_is_active(sql: &mut Statement, w: &str, now: Timestamp) {
     sql.push(format_args!(
-        "({w}.removed_at IS NULL OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 0 \
-         AND (u.created_at <= {w}.removed_at OR u.created_by = '{DAEMON}')) \
-         OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 1 AND u.created_at <= {w}.removed_at \
+        "({w}.removed_at IS NULL OR {w}.resources IS NOT NULL \
+         OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 0) \
+         OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 1 \
          AND u.state_changed_at >= {w}.removed_at AND u.state_changed_at >= ",
     ));
     sql.push_bind(time(now - ACCESS_GRACE_PERIOD)).push("))");
@@ -58,6 +56,11 @@ pub(super) fn push_visible(sql: &mut Statement, visible: &Visibility, before: &s
                 }
                 push_visible(sql, one, " OR ", column);
             }
+            sql.push(")");
+        }
+        Visibility::Every(every) => {
+            sql.push("(1 = 1");
+            every.iter().for_each(|one| push_visible(sql, one, " AND ", column));
             sql.push(")");
         }
         Visibility::Organization(organization) => {

@@ -9,11 +9,13 @@ use lifecycle::id::{OrganizationId, ProjectId, SshKeyId, WorkspaceId};
 
 use super::blob_refs::{self, Holder};
 use super::read::{Record, exists, json, time};
-use super::visibility::push_access_is_active;
+use super::visibility::{push_access_is_active, push_visible};
 use super::{all as all_of, push_in};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};
-use crate::record::{Lock, NewWorkspace, Origin, Relink, Settings, StateStorage, TagKind, Workspace};
+use crate::record::{
+    Lock, NewWorkspace, Origin, Relink, Settings, StateStorage, TagKind, Visibility, Workspace,
+};
 use crate::sync::TeamAccess;
 
 const SELECT_ACCESS: &str = "SELECT workspace AS id, team, level FROM workspace_access";
@@ -247,6 +249,16 @@ pub(crate) async fn projects(db: &mut Db) -> Result<HashMap<WorkspaceId, Project
     let select = "SELECT id, project FROM workspaces WHERE removed_at IS NULL";
     let rows: Vec<(String, String)> = query(select).all(db).await?;
     Ok(rows.iter().filter_map(|(id, project)| Some((id.parse().ok()?, project.parse().ok()?))).collect())
+}
+
+/// Returns the projects that have a visible workspace which is live or has resources.
+pub(crate) async fn visible_projects(db: &mut Db, visible: &Visibility) -> Result<HashSet<ProjectId>, Error> {
+    let mut select = Statement::new(
+        "SELECT DISTINCT w.project FROM workspaces w WHERE (w.removed_at IS NULL OR w.resources IS NOT NULL)",
+    );
+    push_visible(&mut select, visible, " AND ", "w.id");
+    let ids: Vec<String> = select.all(db).await?;
+    Ok(ids.iter().filter_map(|id| id.parse().ok()).collect())
 }
 
 /// Returns the workspaces that share their state with their organization.

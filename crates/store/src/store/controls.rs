@@ -32,6 +32,7 @@ async fn freezes(db: &mut Db) -> Result<Vec<Freeze>, Error> {
             name: "damaged".to_owned(),
             reason: "the stored freezes cannot be read".to_owned(),
             workspaces: vec!["*".to_owned()],
+            projects: Vec::new(),
             started_by: Some(lifecycle::access::DAEMON.to_owned()),
             until: None,
         }]
@@ -44,10 +45,9 @@ pub(super) async fn with_freezes(db: &mut Db, run: &Run, happened: &RunEvent) ->
     if !stored.is_empty() {
         let workspace = sql::workspaces::by_id(db, run.workspace).await?;
         let is_bound = workspace.organization == OrganizationId::CONFIG_FILE;
-        let names = || happened.controls.other_names.iter().chain([&workspace.name]);
-        stored.retain(|freeze| {
-            is_bound && freeze.lasts_at(happened.at) && names().any(|name| freeze.covers(name))
-        });
+        let mut target = controls.target.clone();
+        target.names.push(workspace.name);
+        stored.retain(|freeze| is_bound && freeze.lasts_at(happened.at) && freeze.covers(&target));
         controls.freezes.extend(stored);
     }
     Ok(controls)

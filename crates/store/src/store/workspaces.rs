@@ -77,7 +77,9 @@ impl Store {
                 let Some(mut settings) = sql::workspaces::settings(tx.sql(), id).await? else {
                     return Err(Error::Refused("its settings are in the config file".to_owned()).into());
                 };
+                let old_name = workspace.name.clone();
                 change(&mut workspace, &mut settings)?;
+                sql::audit::note_rename(tx.sql(), id, &old_name, &workspace.name).await?;
                 sql::objects::by_id::<Project>(tx.sql(), workspace.project).await?;
                 refuse_orphaned_name(tx.sql(), workspace.organization, &workspace.name).await?;
                 sql::workspaces::update(tx.sql(), &workspace, &settings, now).await?;
@@ -108,6 +110,7 @@ impl Store {
                         "the config file defines the workspace; remove its block first".to_owned(),
                     ));
                 }
+                tx.involves(id);
                 sql::identity::forget(tx.sql(), id).await?;
                 sql::workspaces::set_removed(tx.sql(), id, Some(now), now).await?;
                 sql::workspaces::set_lock(tx.sql(), id, None, now).await?;
@@ -295,6 +298,11 @@ impl Records {
     /// The names of the visible workspaces, in no particular order.
     pub async fn workspace_names(&self, visible: &Visibility) -> Result<Vec<String>, Error> {
         sql::workspace_lists::names(&mut self.reader().await?, visible).await
+    }
+
+    /// The projects that have a visible workspace.
+    pub async fn projects_with_workspaces(&self, visible: &Visibility) -> Result<HashSet<ProjectId>, Error> {
+        sql::workspaces::visible_projects(&mut self.reader().await?, visible).await
     }
 
     /// Counts visible workspaces by the state of their current run; `None` counts those without a run.

@@ -23,6 +23,7 @@ struct SettingsPage {
     /// `None` without admin access.
     notifications: Option<Vec<Notification>>,
     grants: Vec<Grant>,
+    access: Vec<wire::AccessGrant>,
     of_file: wire::FileSettings,
 }
 
@@ -32,8 +33,9 @@ pub(super) async fn show(user: CurrentUser, Path(path): Path<WorkspacePath>) -> 
     let Workspace { project, tags, .. } = client.labeled_workspace(id).await?;
     let notifications = unless_hidden(client.notifications(&Scope::Workspace(id.clone())).await)?;
     let grants = client.grants(id).await?;
+    let access = client.workspace_access(id).await?;
     let of_file = client.file_settings(id).await?;
-    page(&SettingsPage { layout, head, project, tags, notifications, grants, of_file })
+    page(&SettingsPage { layout, head, project, tags, notifications, grants, access, of_file })
 }
 
 async fn tags_form(user: &CurrentUser, path: &WorkspacePath) -> Result<(Client, WorkspaceHeader, FormPage)> {

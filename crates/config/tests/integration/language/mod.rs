@@ -143,7 +143,7 @@ fn omitted_settings_use_defaults() {
     let Some(Source::Git(git)) = &config.workspaces["w"].source else { panic!() };
     assert_eq!((git.url.as_str(), git.reference.as_str()), ("/etc/signalbox/infra.git", "HEAD"));
     assert_eq!(config.workspaces["w"].working_directory, "");
-    assert!(config.policy_sets["p"].applies_to("anything"));
+    assert!(config.policy_sets["p"].applies_to(&config.target("anything", None)));
 
     let text = "organization = \"acme\"\nworkspace \"w\" {\n  working_directory = \"network\"\n}";
     let config = parse(text).unwrap().config;
@@ -311,7 +311,12 @@ fn looks_up_user_by_token() {
 #[test]
 fn policy_sets_match_workspaces_by_pattern() {
     let config = parse(EXAMPLE).unwrap().config;
-    let names = |workspace| config.policy_sets_of(workspace).map(|set| set.name.as_str()).collect::<Vec<_>>();
+    let names = |workspace| {
+        config
+            .policy_sets_of(&config.target(workspace, None))
+            .map(|set| set.name.as_str())
+            .collect::<Vec<_>>()
+    };
     assert_eq!(names("network-prod"), ["baseline"]);
     assert_eq!(names("compute-prod"), Vec::<&str>::new());
     let set = &config.policy_sets["baseline"];

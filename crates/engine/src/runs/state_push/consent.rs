@@ -52,7 +52,7 @@ impl Engine {
         let freeze = self.context.freezes_of(workspace).pop();
         // The daemon locks a workspace to ask for the state of an apply that it has lost.
         let is_asked_for = workspace.lock.as_ref().is_some_and(|lock| lock.by == Lock::DAEMON);
-        if rules_of(&authorizer.config, workspace).next().is_none() && freeze.is_none() || is_asked_for {
+        if rules_of(&authorizer, workspace).next().is_none() && freeze.is_none() || is_asked_for {
             return Ok(None);
         }
         let settings = self.context.settings.of(workspace).await?.unwrap_or_default();
@@ -125,7 +125,7 @@ impl Engine {
             confirmations: proposed.approvers.iter().map(confirmation).collect(),
             ..Approvals::default()
         };
-        let mut tallies = rules_of(&authorizer.config, workspace).map(|rule| {
+        let mut tallies = rules_of(&authorizer, workspace).map(|rule| {
             Requirement::new(&rule.name, rule.count, approvers(&authorizer, rule, workspace), &authors)
                 .tally(&approvals)
         });

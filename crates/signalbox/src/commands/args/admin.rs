@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use cli::args::CONFIG_FILE;
 use cli::failure::Failure;
+use jiff::tz::TimeZone;
+use jiff::{Span, Timestamp};
 
 use super::terraform::TerraformCommand;
 
@@ -235,6 +237,23 @@ pub(crate) enum TokenCommand {
         #[arg(long)]
         agent_pool: bool,
     },
+    /// Create a token for a bot that reads runs, plans and logs, but no state or variables
+    ///
+    /// The bot changes nothing, and reads a workspace only while you can. Prints the token, which is shown once.
+    #[command(group = clap::ArgGroup::new("scope").required(true).multiple(true))]
+    Bot {
+        /// What to call it in lists and in the audit log
+        name: String,
+        /// It reads this project's workspaces, including later ones; can be repeated
+        #[arg(long = "project", value_name = "NAME", group = "scope")]
+        projects: Vec<String>,
+        /// It reads this workspace; can be repeated
+        #[arg(long = "workspace", value_name = "NAME", group = "scope")]
+        workspaces: Vec<String>,
+        /// How long it works, such as 12h or 90d. Default: 30d
+        #[arg(long, value_name = "DURATION", value_parser = expiry)]
+        expires: Option<Timestamp>,
+    },
     /// List tokens and browser sessions, with their last use
     ///
     /// Owners see everyone's. Other users see their own, and those of the teams that they manage.
@@ -261,6 +280,13 @@ pub(crate) enum TokenCommand {
         #[arg(long, short)]
         yes: bool,
     },
+}
+
+/// The time at which a duration that starts now ends.
+fn expiry(text: &str) -> Result<Timestamp, &'static str> {
+    let span = text.parse::<Span>().ok().filter(|span| span.is_positive());
+    let end = span.and_then(|span| Timestamp::now().to_zoned_datetime(TimeZone::UTC).checked_add(span).ok());
+    end.map(|end| end.timestamp()).ok_or("write a positive duration, such as 12h or 90d")
 }
 
 #[derive(Debug, Subcommand)]
