@@ -82,7 +82,7 @@ async fn scene() -> (World, Gate) {
 async fn deeds(world: &World, cursor: &mut Option<String>) -> Vec<String> {
     let mut deeds = Vec::new();
     loop {
-        let lines = world.client("owner").audit_lines(cursor.as_deref(), None).await.unwrap();
+        let lines = world.client("owner").audit_lines(cursor.as_deref(), None, &[]).await.unwrap();
         let Some(last) = lines.last() else { return deeds };
         *cursor = Some(last.entry.cursor.clone());
         let own = lines.iter().map(|line| &line.entry).filter(|entry| entry.actor == "owner");

@@ -146,9 +146,13 @@ impl Admin {
             due_at: None,
             response: serde_json::to_value(answer).ok(),
         };
-        self.store().record_deliveries(vec![delivery]).await?;
+        // The request's entry belongs to the change that may follow.
+        let write = self.store().record_deliveries(vec![delivery]);
+        if successful {
+            return Ok(store::unaudited(write).await?);
+        }
+        store::audited_as("notification.test-failed", write).await?;
         let what = match code {
-            _ if successful => return Ok(()),
             Some(code) => format!("it responded with the status {code}"),
             None => format!("it did not respond: {words}"),
         };

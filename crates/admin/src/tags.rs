@@ -31,6 +31,9 @@ impl Admin {
             let workspace = self.store().workspace(workspace).await?;
             self.check_tags(workspace.organization, workspace.project, &tags).await?;
         }
+        let bindings =
+            tags.iter().map(|(key, value)| format!("{key}={value}").trim_end_matches('=').to_owned());
+        store::audit_fact("tags", Vec::from_iter(bindings));
         Ok(self.store().change_tags(owner, tags, how).await?)
     }
 
@@ -48,6 +51,7 @@ impl Admin {
         if how != Relink::Remove {
             self.check_tag_names(workspace.organization, workspace.project, names).await?;
         }
+        store::audit_fact("tags", Vec::from_iter(names.iter().cloned()));
         Ok(self.store().change_tag_names(workspace.id, names, how).await?)
     }
 
@@ -64,6 +68,7 @@ impl Admin {
     /// Removes tag names from every workspace in an organization.
     pub async fn remove_tags(&self, organization: OrganizationId, keys: Vec<String>) -> Result<(), Refusal> {
         self.protect_file_tag_names(organization, &keys)?;
+        store::audit_fact("tags", keys.clone());
         Ok(self.store().remove_tags(organization, keys).await?)
     }
 

@@ -145,18 +145,9 @@ impl Admin {
         handles: Vec<String>,
         how: Relink,
     ) -> Result<(), Refusal> {
-        self.check_team_api_managed(team)?;
-        self.check_holds_permissions(caller, team.organization, team.permissions)?;
+        self.check_may_change_members(caller, team, if how == Relink::Remove { &handles } else { &[] })?;
         let authorizer = self.engine.authorizer();
-        if how == Relink::Remove {
-            let left =
-                authorizer.members_of(team).into_iter().filter(|member| !handles.contains(member)).count();
-            if team.name == config::OWNERS && left == 0 {
-                return Err(Refusal::Conflict(
-                    "the organization needs an owner; add another one first".to_owned(),
-                ));
-            }
-        } else {
+        if how != Relink::Remove {
             let members = authorizer.members(team.organization);
             let is_known =
                 |handle: &&String| authorizer.resolve_user(handle).is_some() || members.contains(handle);
@@ -165,11 +156,37 @@ impl Admin {
                 return Err(Refusal::Invalid { pointer: "/data", detail });
             }
         }
+        let user = |handle: &String| authorizer.resolve_user(handle).unwrap_or(handle).to_owned();
+        store::audit_fact("members", Vec::from_iter(handles.iter().map(user)));
         // Remove a user under both their name and their email address.
         let both = |handle: String| authorizer.handles_of(&handle);
         let handles =
             if how == Relink::Remove { handles.into_iter().flat_map(both).collect() } else { handles };
         self.relink(Link::Member, team.id, handles, how).await
+    }
+
+    /// Checks that the caller may change the team's members, and that it can do without those who are `leaving`.
+    ///
+    /// # Errors
+    /// [`Refusal`] for a config file team, one with permissions that the caller lacks, or the last owner.
+    pub fn check_may_change_members(
+        &self,
+        caller: Principal<'_>,
+        team: &KnownTeam,
+        leaving: &[String],
+    ) -> Result<(), Refusal> {
+        self.check_team_api_managed(team)?;
+        self.check_holds_permissions(caller, team.organization, team.permissions)?;
+        let members = self.engine.authorizer().members_of(team);
+        if team.name == config::OWNERS
+            && !leaving.is_empty()
+            && members.iter().all(|one| leaving.contains(one))
+        {
+            return Err(Refusal::Conflict(
+                "the organization needs an owner; add another one first".to_owned(),
+            ));
+        }
+        Ok(())
     }
 
     /// Invites a user by email address or name. The membership takes effect once the config file has a matching user.
@@ -210,10 +227,16 @@ impl Admin {
                 format!("the user {handle} is defined in the config file; remove them there, at {file}");
             return Err(Refusal::Invalid { pointer: "", detail });
         }
-        for team in authorizer.teams_in(organization) {
-            if !team.in_config_file && authorizer.members_of(&team).iter().any(|member| member == handle) {
-                self.change_members(caller, &team, vec![handle.to_owned()], Relink::Remove).await?;
-            }
+        let leaving = vec![handle.to_owned()];
+        let mut teams = authorizer.teams_in(organization);
+        teams.retain(|team| {
+            !team.in_config_file && authorizer.members_of(team).iter().any(|member| member == handle)
+        });
+        teams.iter().try_for_each(|team| self.check_may_change_members(caller, team, &leaving))?;
+        store::audit_fact("members", leaving.clone());
+        store::audit_fact("organization", authorizer.organization_name(organization));
+        for team in &teams {
+            self.change_members(caller, team, leaving.clone(), Relink::Remove).await?;
         }
         let handles = authorizer.handles_of(handle);
         self.store().remove_memberships(organization, handles).await?;

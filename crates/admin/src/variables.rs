@@ -1,9 +1,9 @@
 //! API-managed variables of workspaces and variable sets.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 
-use engine::{Refusal, layers, variable_text};
-use lifecycle::id::{OrganizationId, VariableId, VariableSetId};
+use engine::{Ignored, Refusal, StoredVariables, variable_text};
+use lifecycle::id::{OrganizationId, PolicySetId, VariableId, VariableSetId};
 use store::{Digest, Object, ObjectFilter, Origin, Variable, VariableCategory, VariableValue, Workspace};
 
 use crate::Admin;
@@ -45,11 +45,13 @@ pub struct VariableView {
     pub value: Option<String>,
     /// The time of the last update, or `None` for a config file variable.
     pub updated_at: Option<jiff::Timestamp>,
+    /// Why runs do not get this value, if that was looked up.
+    pub ignored: Option<String>,
 }
 
 impl From<&Object<Variable>> for VariableView {
     fn from(variable: &Object<Variable>) -> Self {
-        let Variable { key, category, description, hcl, value } = variable.data.clone();
+        let Variable { key, category, description, hcl, value, project: _ } = variable.data.clone();
         let value = match value {
             VariableValue::Clear(text) => Some(text),
             VariableValue::Sensitive(_) | VariableValue::Unlisted(_) => None,
@@ -62,15 +64,16 @@ impl From<&Object<Variable>> for VariableView {
             hcl,
             value,
             updated_at: Some(variable.updated_at),
+            ignored: None,
         }
     }
 }
 
-fn invalid(pointer: &'static str, detail: impl Into<String>) -> Refusal {
+pub(crate) fn invalid(pointer: &'static str, detail: impl Into<String>) -> Refusal {
     Refusal::Invalid { pointer, detail: detail.into() }
 }
 
-const KEY: &str = "/data/attributes/key";
+pub(crate) const KEY: &str = "/data/attributes/key";
 
 /// Rejects variables that Terraform would not accept, or that would change the meaning of a plan.
 fn check(variable: &Variable, value: &str) -> Result<(), Refusal> {
@@ -116,15 +119,48 @@ fn map_key_conflict(error: Refusal) -> Refusal {
 }
 
 impl Admin {
-    /// Returns the workspace's own variables, from the API or the config file, sorted by name.
+    /// Returns the workspace's own variables, from the API and the config file, sorted by name.
     pub async fn variables_of(&self, workspace: &Workspace) -> Result<Vec<VariableView>, store::Error> {
+        let own: Vec<Object<Variable>> =
+            self.store().all_matching(&ObjectFilter::within(workspace.id)).await?;
         if workspace.origin == Origin::Api {
-            let own: Vec<Object<Variable>> =
-                self.store().all_matching(&ObjectFilter::within(workspace.id)).await?;
             return Ok(own.iter().map(VariableView::from).collect());
         }
+        let view = |variable: &Object<Variable>| {
+            let mut view = VariableView::from(variable);
+            if Ignored::by_move(&variable.data, workspace).is_some() {
+                view.description.clear();
+                view.value.iter_mut().for_each(String::clear);
+            }
+            view
+        };
+        let mut all = self.variables_of_block(workspace);
+        all.extend(own.iter().map(view));
+        all.sort_by(|one, other| (one.category, &one.key).cmp(&(other.category, &other.key)));
+        Ok(all)
+    }
+
+    /// Like [`Self::variables_of`], and says which of them have no effect.
+    pub async fn listed_variables(&self, workspace: &Workspace) -> Result<Vec<VariableView>, store::Error> {
+        let mut all = self.variables_of(workspace).await?;
+        for (ignored, why) in self.stored_variables(workspace).await?.ignored {
+            if let Some(view) = all.iter_mut().find(|view| view.id == ignored.id) {
+                view.ignored = Some(why.to_string());
+            }
+        }
+        Ok(all)
+    }
+
+    /// Returns the stored variables that reach the workspace.
+    pub async fn stored_variables(&self, workspace: &Workspace) -> Result<StoredVariables, store::Error> {
+        self.port().stored_variables(workspace).await
+    }
+
+    fn variables_of_block(&self, workspace: &Workspace) -> Vec<VariableView> {
         let config = self.engine.config();
-        let Some(of_file) = config.workspaces.get(&workspace.name) else { return Ok(Vec::new()) };
+        let of_file =
+            config.workspaces.get(&workspace.name).filter(|_| workspace.origin == Origin::ConfigFile);
+        let Some(of_file) = of_file else { return Vec::new() };
         let shown = |category, key: &String, hcl, value: Option<String>| VariableView {
             id: config_variable_id(workspace, category, key),
             key: key.clone(),
@@ -134,6 +170,7 @@ impl Admin {
             value: value
                 .filter(|_| !of_file.unlisted.contains(&(category == VariableCategory::Env, key.clone()))),
             updated_at: None,
+            ignored: None,
         };
         let env = |key, value| shown(VariableCategory::Env, key, false, value);
         let terraform = |key, hcl, value| shown(VariableCategory::Terraform, key, hcl, value);
@@ -141,7 +178,7 @@ impl Admin {
             let (text, hcl) = variable_text(value);
             terraform(key, hcl, Some(text))
         });
-        let mut all: Vec<_> = clear
+        clear
             .chain(
                 of_file
                     .sensitive_variables
@@ -150,54 +187,43 @@ impl Admin {
             )
             .chain(of_file.environment.iter().map(|(key, value)| env(key, Some(value.clone()))))
             .chain(of_file.sensitive_environment.keys().map(|key| env(key, None)))
-            .collect();
-        all.sort_by(|one, other| (one.category, &one.key).cmp(&(other.category, &other.key)));
+            .collect()
+    }
+
+    /// Returns the variables that take effect, each with its variable set if it is inherited.
+    pub async fn effective_variables(
+        &self,
+        workspace: &Workspace,
+    ) -> Result<Vec<(Option<VariableSetId>, VariableView)>, store::Error> {
+        let stored = self.stored_variables(workspace).await?;
+        let stored =
+            stored.by_precedence().into_iter().map(|one| (one.parent.parse().ok(), VariableView::from(one)));
+        let of_block = self.variables_of_block(workspace).into_iter().map(|one| (None, one));
+        // Later variables take precedence.
+        let mut counting = BTreeMap::new();
+        for (set, variable) in stored.chain(of_block) {
+            counting.insert((variable.category, variable.key.clone()), (set, variable));
+        }
+        let mut all = Vec::from_iter(counting.into_values());
+        all.sort_by_key(|(set, _)| set.is_some());
         Ok(all)
     }
 
-    /// Returns the inherited variables that are not overridden, each with its variable set.
-    pub async fn inherited_variables(
-        &self,
-        workspace: &Workspace,
-    ) -> Result<Vec<(VariableSetId, VariableView)>, store::Error> {
-        let own = self.variables_of(workspace).await?;
-        let own: HashSet<_> = own.into_iter().map(|one| (one.category, one.key)).collect();
-        let sets = self.store().variable_sets_of(workspace).await?;
-        let layers = layers(&sets);
-        let is_new = |one: &&Object<Variable>| !own.contains(&(one.data.category, one.data.key.clone()));
-        let below = layers.below.into_iter().filter(is_new);
-        let above = layers.above.into_iter().filter(|one| workspace.origin == Origin::Api || is_new(one));
-        // Later variables take precedence.
-        let mut counting = BTreeMap::new();
-        for variable in below.chain(above) {
-            counting.insert((variable.data.category, variable.data.key.clone()), variable);
-        }
-        let with_set = |variable: &Object<Variable>| Some((variable.parent.parse().ok()?, variable.into()));
-        Ok(counting.into_values().filter_map(with_set).collect())
-    }
-
-    /// Creates a variable in a workspace or variable set.
+    /// Creates a parameter of a policy set.
     ///
     /// # Errors
     /// [`Refusal::Invalid`] if the key is invalid or taken, or an HCL value is not a literal.
     pub async fn create_variable(
         &self,
         organization: OrganizationId,
-        parent: impl ToString + Send,
+        parent: PolicySetId,
         change: VariableChange,
     ) -> Result<Object<Variable>, Refusal> {
-        let parent = parent.to_string();
-        if let Ok(set) = parent.parse::<VariableSetId>() {
-            self.refuse_file_managed(set)?;
-        }
         let new = self.apply_variable_change(None, change).await?;
-        let name = Some(new.object_name());
-        let created =
-            self.create_object(Object::new(organization, parent, name, new, self.engine.now())).await;
-        created.map_err(map_key_conflict).inspect(|variable| self.note_variable(variable))
+        self.put_variable(organization, parent.to_string(), None, new).await
     }
 
-    /// Updates a variable.
+    /// Updates a parameter of a policy set.
     ///
     /// # Errors
     /// [`Refusal::Invalid`] for an invalid attribute, or [`Refusal::Conflict`] after a concurrent update.
@@ -206,28 +232,47 @@ impl Admin {
         variable: &Object<Variable>,
         change: VariableChange,
     ) -> Result<Object<Variable>, Refusal> {
-        let before = variable.data.clone();
-        let changed = self.apply_variable_change(Some(&before), change).await?;
-        let change = move |object: &mut Object<Variable>| {
-            if object.data != before {
-                return Err(Refusal::Conflict("another request changed the variable; try again".to_owned()));
-            }
-            (object.name, object.data) = (Some(changed.object_name()), changed);
-            Ok(())
-        };
-        let changed = self.update_object(variable.id, change).await;
-        changed.map_err(map_key_conflict).inspect(|variable| self.note_variable(variable))
+        let changed = self.apply_variable_change(Some(&variable.data), change).await?;
+        self.put_variable(variable.organization, variable.parent.clone(), Some(variable), changed).await
     }
 
-    /// A set's variable can change which files a workspace reads.
-    fn note_variable(&self, variable: &Object<Variable>) {
-        if variable.parent.parse::<VariableSetId>().is_ok() {
+    /// Stores a variable in place of `before`, or as a new one.
+    pub(crate) async fn put_variable(
+        &self,
+        organization: OrganizationId,
+        parent: String,
+        before: Option<&Object<Variable>>,
+        variable: Variable,
+    ) -> Result<Object<Variable>, Refusal> {
+        let name = Some(variable.object_name());
+        let stored = match before.cloned() {
+            None => {
+                self.create_object(Object::new(organization, parent, name, variable, self.engine.now())).await
+            }
+            Some(Object { id, data: before, .. }) => {
+                let change = move |object: &mut Object<Variable>| {
+                    if object.data != before {
+                        return Err(Refusal::Conflict(
+                            "another request changed the variable; try again".to_owned(),
+                        ));
+                    }
+                    object.name = name;
+                    object.data = variable;
+                    Ok(())
+                };
+                self.update_object(id, change).await
+            }
+        };
+        let stored = stored.map_err(map_key_conflict)?;
+        // It can change which files a workspace of the config file reads.
+        if stored.data.project.is_some() || stored.parent.parse::<VariableSetId>().is_ok() {
             self.port().invalidate_automation();
         }
+        Ok(stored)
     }
 
     /// Applies and validates `change`, storing a sensitive value as a blob.
-    async fn apply_variable_change(
+    pub(crate) async fn apply_variable_change(
         &self,
         before: Option<&Variable>,
         change: VariableChange,
@@ -256,6 +301,7 @@ impl Admin {
             description: change.description.or_else(|| Some(before?.description.clone())).unwrap_or_default(),
             hcl: change.hcl.or_else(|| Some(before?.hcl)).unwrap_or_default(),
             value: VariableValue::Clear(String::new()),
+            project: None,
         };
         check(&variable, &text)?;
         variable.value = match before {

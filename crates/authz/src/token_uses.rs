@@ -1,4 +1,4 @@
-//! When each token was last used. It is kept in memory and saved now and then, so that no request waits for a write.
+//! When each token was last used, and each user last active. It is kept in memory and saved now and then, so that no request waits for a write.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -7,7 +7,8 @@ use config::TokenDigest;
 use jiff::{SignedDuration, Timestamp};
 use store::{ACCOUNTS, Digest, TokenUse, Tracked as _, TrackedWrite};
 
-use crate::tokens::stored_digest;
+use crate::Authorizer;
+use crate::tokens::{KnownToken, stored_digest};
 
 /// How far a saved use may lag behind, so that a busy token does not cause a write for each request.
 const PRECISION: SignedDuration = SignedDuration::from_mins(1);
@@ -26,6 +27,11 @@ struct Uses {
     saved: HashMap<Digest, Timestamp>,
 }
 
+/// A user's last request is kept like the use of a token, so that it outlives their tokens.
+fn key_of(user: &str) -> Digest {
+    Digest::of(format!("user {user}").as_bytes())
+}
+
 impl TokenUses {
     pub(crate) fn new(stored: Vec<TokenUse>) -> Self {
         let saved = HashMap::from_iter(stored.into_iter().map(|TokenUse { digest, at }| (digest, at)));
@@ -35,6 +41,21 @@ impl TokenUses {
     /// Notes that a valid token was used.
     pub fn note(&self, token: &TokenDigest, now: Timestamp) {
         self.lock().latest.insert(stored_digest(token), now);
+    }
+
+    /// Notes that a user made a request at this time, unless a later one is known.
+    pub fn note_user(&self, user: &str, at: Timestamp) {
+        self.lock().latest.entry(key_of(user)).and_modify(|last| *last = at.max(*last)).or_insert(at);
+    }
+
+    /// When the user last made a request, with any token or session.
+    pub fn last_of_user(&self, user: &str) -> Option<Timestamp> {
+        self.last(key_of(user))
+    }
+
+    /// Forgets a removed user, whose name may pass to someone else.
+    pub fn forget_user(&self, user: &str) {
+        self.lock().latest.remove(&key_of(user));
     }
 
     /// When the token was last used, if ever.
@@ -51,13 +72,15 @@ impl TokenUses {
         self.saving.try_lock().is_ok() && uses.latest.iter().any(is_due)
     }
 
-    /// Stores the new uses through `write`, and forgets the tokens that no longer exist.
+    /// Stores the new uses through `write`, and forgets the tokens and users that no longer exist.
     pub async fn save<E, F: Future<Output = Result<(), E>>>(
         &self,
-        existing: &HashSet<Digest>,
+        authorizer: &Authorizer,
         write: impl FnOnce(Vec<TrackedWrite>) -> F,
     ) -> Result<(), E> {
         let _guard = self.saving.lock().await;
+        let mut existing: HashSet<_> = authorizer.all_tokens().iter().map(KnownToken::digest).collect();
+        existing.extend(authorizer.config.users.keys().map(|user| key_of(user)));
         let (latest, saved) = {
             let mut uses = self.lock();
             uses.latest.retain(|digest, _| existing.contains(digest));

@@ -12,7 +12,7 @@ pub struct AuditFilter {
     pub user: String,
     /// The kind of action.
     pub topic: Option<AuditTopic>,
-    /// The name that the workspace had.
+    /// Names or patterns of workspaces, separated by commas.
     pub workspace: String,
     /// The earliest time.
     pub since: Option<Timestamp>,
@@ -28,7 +28,7 @@ impl Client {
     /// The selected entries before a cursor, as sentences, newest first.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] unless the caller is an owner.
+    /// [`ClientError::NotFound`] unless the caller is an owner or an auditor.
     pub async fn audit_sentences(
         &self,
         filter: &AuditFilter,
@@ -50,17 +50,22 @@ impl Client {
         self.get_json(self.extension_url(["audit-log", "sentences"]), &query).await
     }
 
-    /// The next entries after a cursor, oldest first. An empty list marks the end.
+    /// The next entries after a cursor, oldest first. An empty list marks the end. `workspaces` are patterns, and none selects all.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] unless the caller is an owner.
+    /// [`ClientError::NotFound`] unless the caller is an owner or an auditor.
     pub async fn audit_lines(
         &self,
         after: Option<&str>,
         since: Option<Timestamp>,
+        workspaces: &[String],
     ) -> Result<Vec<AuditLine>, ClientError> {
         let url = self.extension_url(["audit-log"]);
-        let query = [("after", after.map(str::to_owned)), ("since", since.map(|since| since.to_string()))];
+        let query = [
+            ("after", after.map(str::to_owned)),
+            ("since", since.map(|since| since.to_string())),
+            ("workspace", (!workspaces.is_empty()).then(|| workspaces.join(","))),
+        ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let lines = self.bytes(url.clone(), &query).await?;
         let entries = serde_json::Deserializer::from_slice(&lines).into_iter();

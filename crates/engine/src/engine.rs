@@ -87,7 +87,12 @@ impl Engine {
     pub fn authenticate(&self, token: &TokenDigest, now: jiff::Timestamp) -> Option<String> {
         let holder = self.authorizer().authenticate(token, now);
         holder
-            .inspect(|_| self.token_uses().note(token, now))
+            .inspect(|holder| {
+                self.token_uses().note(token, now);
+                if let authz::Principal::User(user) = authz::Principal::parse(holder) {
+                    self.token_uses().note_user(user, now);
+                }
+            })
             .or_else(|| self.context.run_tokens.authenticate(token))
     }
 

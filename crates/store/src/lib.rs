@@ -67,7 +67,7 @@ mod upgrade;
 mod wal;
 mod writer;
 
-pub use audit_scope::{audited, unaudited, with_current_audit};
+pub use audit_scope::{audit_fact, audited, audited_as, unaudited, with_current_audit};
 pub use backup::{BackupReport, Manifest, back_up};
 pub use blobs::{Blob, BlobSink, BlobStore, Blobs, PutBlob, ReencryptStats, Scratch, SweepStats};
 pub use bucket::BucketSettings;
@@ -102,11 +102,12 @@ pub use record::{
     Slice, Source, SshKey, StampKey, StateBinding, StateStorage, StateUpload, StateVersion, StoredRelations,
     TagKind, TaskResult, TaskStageRecord, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token,
     Tracked, TrackedWrite, TriggeredBy, UnindexedChanges, UpgradeResult, Variable, VariableCategory,
-    VariableSet, VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waived, Waiver, Workspace,
-    WorkspaceFilter, WorkspaceOrder, WorkspaceTask, change_id,
+    VariableEdit, VariableSet, VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waived, Waiver,
+    Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask, change_id,
 };
 pub use record::{
-    AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor, Module, ModuleVersion, Resources,
+    AuditCursor, AuditEntry, AuditEvent, AuditResource, ConfigNames, InvalidAuditCursor, Module,
+    ModuleVersion, Resources, WorkspaceName,
 };
 pub use restore::{StagedRestore, restore};
 pub use revision::{Extent, Revision};

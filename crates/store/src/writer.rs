@@ -22,6 +22,7 @@ use crate::change::Change;
 use crate::consent_inputs::{ConsentInputs, ConsentRevision};
 use crate::data_dir::DataDir;
 use crate::db::Db;
+use crate::record::AuditResource;
 use crate::revision::{Extent, Revisions};
 use crate::storage::Primary;
 
@@ -40,8 +41,8 @@ pub(crate) struct Tx {
     changes: Vec<Change>,
     /// The scope that the current write invalidates.
     extent: Option<Extent>,
-    /// The IDs of the records that the current write has created, and of the tokens that it has revoked.
-    involved: Vec<String>,
+    /// The records that the current write has created, and the tokens and workspaces that it has deleted.
+    involved: Vec<AuditResource>,
     consent: ConsentInputs,
     /// The inputs of consent that the transaction has changed so far.
     changed_consent: Vec<Extent>,
@@ -83,10 +84,15 @@ impl Tx {
 
     /// Names a record in this write's audit entry, if it has one.
     pub(crate) fn involves(&mut self, id: impl ToString) {
-        self.involved.push(id.to_string());
+        self.involved.push(AuditResource::new(id));
     }
 
-    pub(crate) fn take_involved(&mut self) -> Vec<String> {
+    /// Like [`Self::involves`], for a record whose name can no longer be looked up.
+    pub(crate) fn involves_deleted(&mut self, id: impl ToString, name: &str) {
+        self.involved.push(AuditResource { name: Some(name.to_owned()), ..AuditResource::new(id) });
+    }
+
+    pub(crate) fn take_involved(&mut self) -> Vec<AuditResource> {
         std::mem::take(&mut self.involved)
     }
 

@@ -15,7 +15,7 @@ pub struct AuditLine {
     /// The actor, action and target.
     #[serde(flatten)]
     pub entry: AuditEntry,
-    /// The flags, levels and modes that were set.
+    /// The flags, levels, modes and names that were set, and what held when the entry was written.
     #[serde(default)]
     pub facts: BTreeMap<String, serde_json::Value>,
 }

@@ -37,6 +37,7 @@ pub(super) async fn show(on: OnWorkspace, request: AuthorizedRequest) -> Result<
             format!("name a resource's address, of at most {MAX_ADDRESS_BYTES} bytes"),
         )
     })?;
+    store::audit_fact("address", address);
     let limit = request.query.number::<usize>("limit")?.unwrap_or(20).min(1000);
     let (mut events, is_complete) =
         Box::pin(on.reader.api.engine().resource_history(&on.workspace, address, limit + 1)).await?;

@@ -1,6 +1,6 @@
 //! Lists, suspends and resumes users.
 
-use authz::{Authorizer, KnownToken, Principal};
+use authz::{Authorizer, Principal};
 use engine::{Dependents, Engine};
 use lifecycle::id::OrganizationId;
 use store::{Object, PersonStatus, Token};
@@ -12,9 +12,7 @@ use crate::operation::{Action, AuthorizedRequest, NoContent, OnDaemon, OnNamedUs
 
 pub(super) async fn list(on: OnDaemon, _: AuthorizedRequest) -> Result<Plain<Vec<UserStatus>>> {
     let (engine, authorizer) = (on.reader.api.engine(), &on.reader.user.authorizer);
-    let tokens = authorizer.all_tokens();
-    let mut all =
-        Vec::from_iter(authorizer.config.users.keys().map(|name| status(engine, authorizer, &tokens, name)));
+    let mut all = Vec::from_iter(authorizer.config.users.keys().map(|name| status(engine, authorizer, name)));
     all.sort_by_key(|user| user.name.to_lowercase());
     Ok(Plain(all))
 }
@@ -40,7 +38,7 @@ pub(super) async fn unlink(on: OnDaemon, request: AuthorizedRequest<UnlinkedUser
     Ok(NoContent)
 }
 
-fn status(engine: &Engine, authorizer: &Authorizer, tokens: &[KnownToken], name: &str) -> UserStatus {
+fn status(engine: &Engine, authorizer: &Authorizer, name: &str) -> UserStatus {
     let user = authorizer.config.users.get(name);
     let teams = authorizer.as_if_active(name).teams_of(Principal::User(name), OrganizationId::CONFIG_FILE);
     let suspension = authorizer.person(name).and_then(|person| match &person.status {
@@ -48,7 +46,6 @@ fn status(engine: &Engine, authorizer: &Authorizer, tokens: &[KnownToken], name:
         _ => None,
     });
     let (suspended_by, suspended_at) = suspension.unzip();
-    let own = tokens.iter().filter(|token| token.holder() == Principal::User(name));
     UserStatus {
         name: name.to_owned(),
         email: user.and_then(|user| user.sign_in_address()).map(str::to_owned),
@@ -56,7 +53,7 @@ fn status(engine: &Engine, authorizer: &Authorizer, tokens: &[KnownToken], name:
         teams: teams.into_iter().map(|team| team.name).collect(),
         suspended_by,
         suspended_at,
-        last_used_at: own.filter_map(|token| engine.token_uses().last(token.digest())).max(),
+        last_used_at: engine.token_uses().last_of_user(name),
     }
 }
 
@@ -81,7 +78,7 @@ async fn access(
         workspaces,
     };
     Ok(Plain(UserAccess {
-        user: status(engine, &authorizer, &authorizer.all_tokens(), name),
+        user: status(engine, &authorizer, name),
         locks: locks.collect(),
         runs: tokens::runs(reader, runs),
         rules: rules.into_iter().map(rule).collect(),

@@ -75,30 +75,51 @@ impl Auditor {
         let target = variables.iter().fold(self.path.to_owned(), fill);
         let ids = variables.into_iter().filter(|(name, _)| name != "organization" && name != "name");
         let in_path = ids.map(|(_, id)| id);
+        let mut facts = body.facts(known);
+        // Elsewhere, a key may be a credential.
+        if !["/vars", "/parameters", "/reserved-tag-keys"].iter().any(|part| self.path.contains(part)) {
+            facts.remove("key");
+        }
         AuditEvent {
             actor: actor.name,
             token: actor.token,
             action: format!("{} {}", self.method, self.path),
             target,
             attributes: body.names(known),
-            facts: body.facts(known),
+            facts,
             resources: in_path.chain(subjects).chain(body.related).map(AuditResource::new).collect(),
         }
     }
 
     /// Runs a handler. Its first write stores the event; if it succeeds without one, the response waits for the entry.
+    ///
+    /// A handler makes its checks before that write. If it fails later all the same, a second entry says so.
     pub(super) async fn record(
         &self,
         api: &ApiState,
         event: AuditEvent,
         handler: BoxFuture<'_, Response>,
     ) -> Response {
-        let (response, unrecorded) = store::audited(event, handler).await;
-        let is_not_ready = self.method == Method::GET && response.status() == StatusCode::NO_CONTENT;
-        if let Some(event) = unrecorded.filter(|_| response.status().is_success() && !is_not_ready)
-            && let Err(error) = api.admin().record_audit(event).await
-        {
-            return ApiError::from(error).into_response();
+        let (response, unrecorded) = store::audited(event.clone(), handler).await;
+        let status = response.status();
+        let is_not_ready = self.method == Method::GET && status == StatusCode::NO_CONTENT;
+        match unrecorded {
+            Some(event) if status.is_success() && !is_not_ready => {
+                if let Err(error) = api.admin().record_audit(event).await {
+                    return ApiError::from(error).into_response();
+                }
+            }
+            None if status.is_client_error() || status.is_server_error() => {
+                let facts = [
+                    ("request".to_owned(), event.action.into()),
+                    ("status".to_owned(), status.as_u16().into()),
+                ];
+                let failure = AuditEvent { action: "request.fail".to_owned(), facts: facts.into(), ..event };
+                if let Err(error) = api.admin().record_audit(failure).await {
+                    tracing::error!(%error, path = self.path, "the audit log cannot record that a request has failed");
+                }
+            }
+            _ => {}
         }
         response
     }

@@ -10,17 +10,27 @@ use super::response::SchemaOf;
 /// The maximum length of an ID, user name or relationship name.
 const MAX_NAME_LEN: usize = 256;
 
-/// The attributes whose text is a level, a mode, a version, a date, or a reason that every reader sees.
-const PUBLIC_TEXTS: [&str; 22] = [
+/// Longer texts are cut.
+const MAX_TEXT_CHARS: usize = 500;
+
+/// The attributes that list codes, names or patterns.
+const PUBLIC_LISTS: [&str; 3] = ["codes", "projects", "workspaces"];
+
+/// The attributes whose text is a name, a level, a mode, a version, a date, or a reason that every reader sees.
+const PUBLIC_TEXTS: &[&str] = &[
     "access",
     "category",
+    "commit",
     "default-execution-mode",
     "destination-type",
     "enforcement-level",
     "engine",
     "execution-mode",
     "expired-at",
+    "expires-at",
+    "key",
     "kind",
+    "name",
     "override-freeze",
     "reason",
     "runs",
@@ -31,6 +41,7 @@ const PUBLIC_TEXTS: [&str; 22] = [
     "state-versions",
     "teams",
     "terraform-version",
+    "until",
     "variable-sets",
     "variables",
     "visibility",
@@ -68,21 +79,23 @@ impl Outline {
 
     fn add_facts(&mut self, prefix: &str, attributes: &Value) {
         for (name, value) in attributes.as_object().into_iter().flatten() {
-            let is_public = match value {
-                Value::Bool(_) => name != "value",
-                Value::String(text) => PUBLIC_TEXTS.contains(&name.as_str()) && is_printable(text),
-                _ => false,
+            let fact = match value {
+                Value::Bool(_) if name != "value" => value.clone(),
+                Value::Number(_) if name == "number" => value.clone(),
+                Value::String(text) if PUBLIC_TEXTS.contains(&name.as_str()) && !text.is_empty() => {
+                    one_line(text).into()
+                }
+                Value::Array(all) if PUBLIC_LISTS.contains(&name.as_str()) => {
+                    Value::from_iter(BTreeSet::from_iter(all.iter().filter_map(Value::as_str).map(one_line)))
+                }
+                _ => {
+                    if prefix.is_empty() && name.ends_with("-access") {
+                        self.add_facts(&format!("{name}."), value);
+                    }
+                    continue;
+                }
             };
-            if is_public {
-                self.facts.insert(format!("{prefix}{name}"), value.clone());
-            } else if name == "codes" {
-                // An override is recorded only if all its codes are valid.
-                let codes =
-                    BTreeSet::from_iter(value.as_array().into_iter().flatten().filter_map(Value::as_str));
-                self.facts.insert(format!("{prefix}{name}"), codes.into_iter().collect());
-            } else if prefix.is_empty() && name.ends_with("-access") {
-                self.add_facts(&format!("{name}."), value);
-            }
+            self.facts.insert(format!("{prefix}{name}"), fact);
         }
     }
 
@@ -106,6 +119,10 @@ impl Outline {
         let attributes = self.attributes.iter().filter(|name| known.contains(*name));
         BTreeSet::from_iter(attributes.chain(&self.relationships)).into_iter().cloned().collect()
     }
+}
+
+fn one_line(text: &str) -> String {
+    text.chars().take(MAX_TEXT_CHARS).map(|one| if one.is_control() { ' ' } else { one }).collect()
 }
 
 fn is_printable(text: &str) -> bool {

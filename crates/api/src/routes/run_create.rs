@@ -179,11 +179,6 @@ pub(super) fn source(headers: &HeaderMap) -> &'static str {
     }
 }
 
-/// Whether the run's creator gave no message.
-pub(crate) fn has_default_message(run: &store::Run) -> bool {
-    run.options.message == default_message(&run.source)
-}
-
 fn default_message(source: &str) -> &'static str {
     match source {
         REMOTE_BACKEND | CLOUD_BLOCK => lifecycle::wire::STOCK_MESSAGES[0],

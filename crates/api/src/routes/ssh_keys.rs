@@ -88,6 +88,7 @@ async fn assign(
         if key.organization != on.workspace.organization {
             return Err(ApiError::not_found(id.described()));
         }
+        store::audit_fact("ssh-key", key.name());
     }
     let change = move |_: &mut Workspace, settings: &mut Settings| {
         settings.ssh_key = chosen;

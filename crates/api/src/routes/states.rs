@@ -292,6 +292,7 @@ async fn output(on: OnOutput, _: AuthorizedRequest) -> Result<One<StateOutputAtt
     };
     let not_found = || ApiError::not_found(on.id.described());
     let output = outputs.into_iter().find(|output| on.id.matches(output)).ok_or_else(not_found)?;
+    store::audit_fact("output", output.name.as_str());
     if output.sensitive {
         on.reader
             .api

@@ -339,20 +339,18 @@ async fn invite(
     let team =
         |id: &String| Ok(on.reader.api.admin().team_for(on.reader.user.principal(), identity(id)?, needs)?);
     let teams = teams.iter().map(team).collect::<Result<Vec<_>>>()?;
-    on.reader.api.admin().invite(on.id, &data.attributes.email).await?;
-    let handle = data.attributes.email.trim().to_lowercase();
-    for team in teams {
-        let added = on
-            .reader
-            .api
-            .admin()
-            .change_members(on.reader.user.principal(), &team, vec![handle.clone()], Relink::Add)
-            .await;
-        if let Err(refused) = added {
-            // Roll back the invitation.
-            on.reader.api.admin().remove_member(on.reader.user.principal(), on.id, &handle).await?;
-            return Err(refused.into());
+    let admin = on.reader.api.admin();
+    let caller = on.reader.user.principal();
+    for team in &teams {
+        admin.check_may_change_members(caller, team, &[])?;
+        if team.organization != on.id {
+            return Err(ApiError::not_found(team.id.described()));
         }
+    }
+    admin.invite(on.id, &data.attributes.email).await?;
+    let handle = data.attributes.email.trim().to_lowercase();
+    for team in &teams {
+        admin.change_members(caller, team, vec![handle.clone()], Relink::Add).await?;
     }
     let authorizer = engine.authorizer();
     let member = authorizer.resolve_user(&handle).unwrap_or(&handle);

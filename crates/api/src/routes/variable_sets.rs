@@ -3,7 +3,7 @@
 use admin::VariableView;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::Action;
-use lifecycle::id::{ProjectId, VariableId, VariableSetId, WorkspaceId};
+use lifecycle::id::{ProjectId, VariableId, WorkspaceId};
 use lifecycle::names::check_title;
 use store::{Link, Links, Object, ObjectFilter, Relink, Variable, VariableSet};
 use wire::{
@@ -38,8 +38,8 @@ pub(super) fn operations() -> Vec<Operation> {
     const WORKSPACES: &str = "/api/v2/varsets/{variable_set}/relationships/workspaces";
     const PROJECTS: &str = "/api/v2/varsets/{variable_set}/relationships/projects";
     vec![
-        get(ALL, READ)
-            .summary("Lists the variable sets of the organization.")
+        get(ALL, OrganizationPermissionSet::SEE)
+            .summary("Lists the variable sets of the organization and its projects that the caller may read.")
             .includes(&INCLUDES)
             .parameters(&FILTERS)
             .to(list),
@@ -142,6 +142,12 @@ async fn list(on: OnOrganization, request: AuthorizedRequest) -> Result<Page<Var
     };
     let mut all = on.reader.api.store().all_matching::<VariableSet>(&filter).await?;
     all.retain(|set| global.is_none_or(|global| set.data.global == global));
+    let user = &on.reader.user;
+    all.retain(|set| {
+        user.authorizer
+            .variable_set_permissions(user.principal(), set)
+            .contains(OrganizationPermissionSet::READ_VARIABLE_SETS)
+    });
     page(&on.reader, &request, paginate(request.page, all)).await
 }
 
@@ -217,14 +223,17 @@ async fn create(
     let new = Object::new(on.organization, parent, name, set, on.reader.api.engine().now());
     let links = links(&on.reader, &new, &data.relationships).await?;
     let admin = on.reader.api.admin();
+    admin.check_new_variables(&variables).await?;
+    let caller = on.reader.user.principal();
     let created = admin.create_object(new).await?;
     let filled = async {
         for variable in variables {
-            admin.create_variable(on.organization, created.id, variable).await?;
+            admin.save_set_variable(caller, &created, None, variable).await?;
         }
         // Attach the set last, so that its workspaces get all of its variables or none.
         for (link, targets) in links {
-            admin.relink(link, created.id, targets, Relink::Replace).await?;
+            let attach = admin.relink(link, created.id, targets.clone(), Relink::Replace);
+            admin.change_variable_set(caller, &created, &targets, attach).await?;
         }
         Ok(())
     };
@@ -252,22 +261,23 @@ async fn change(
         (object.name, object.data) = (name, set);
         Ok(())
     };
-    let changed = on.reader.api.admin().update_linked_object(on.set.id, links, change).await?;
+    let admin = on.reader.api.admin();
+    let targets = Vec::from_iter(links.iter().flat_map(|(_, targets)| targets).cloned());
+    let update = admin.update_linked_object(on.set.id, links, change);
+    let changed = admin.change_variable_set(on.reader.user.principal(), &on.set, &targets, update).await?;
     on.reader.variable_set(&changed, &request.include).await
 }
 
 async fn remove(on: OnVariableSet, _: AuthorizedRequest) -> Result<NoContent> {
-    on.reader.api.admin().delete_object::<VariableSet>(on.set.id).await?;
+    let admin = on.reader.api.admin();
+    let delete = admin.delete_object::<VariableSet>(on.set.id);
+    admin.change_variable_set(on.reader.user.principal(), &on.set, &[], delete).await?;
     Ok(NoContent)
 }
 
-fn shown(set: VariableSetId, created: &Object<Variable>) -> wire::Variable {
-    variable::of_set(set, &VariableView::from(created))
-}
-
 async fn list_variables(on: OnVariableSet, _: AuthorizedRequest) -> Result<Many<VariableAttributes>> {
-    let all = on.reader.api.store().all_matching::<Variable>(&ObjectFilter::within(on.set.id)).await?;
-    Ok(all.iter().map(|one| shown(on.set.id, one)).collect::<Vec<_>>().into())
+    let all = on.reader.api.admin().variables_of_set(&on.set).await?;
+    Ok(all.iter().map(|one| variable::of_set(on.set.id, one)).collect::<Vec<_>>().into())
 }
 
 async fn create_variable(
@@ -275,12 +285,13 @@ async fn create_variable(
     request: AuthorizedRequest<Body<VariableSettings>>,
 ) -> Result<Created<One<VariableAttributes>>> {
     let change = change_of(request.body.data.attributes)?;
-    let created = on.reader.api.admin().create_variable(on.set.organization, on.set.id, change).await?;
-    Ok(Created(shown(on.set.id, &created).into()))
+    let created =
+        on.reader.api.admin().save_set_variable(on.reader.user.principal(), &on.set, None, change).await?;
+    Ok(Created(variable::of_set(on.set.id, &created).into()))
 }
 
 async fn read_variable(on: OnSetVariable, _: AuthorizedRequest) -> Result<One<VariableAttributes>> {
-    Ok(shown(on.set.id, &on.variable).into())
+    Ok(variable::of_set(on.set.id, &VariableView::from(&on.variable)).into())
 }
 
 async fn change_variable(
@@ -288,23 +299,31 @@ async fn change_variable(
     request: AuthorizedRequest<Body<VariableSettings>>,
 ) -> Result<One<VariableAttributes>> {
     let change = change_of(request.body.data.attributes)?;
-    let changed = on.reader.api.admin().change_variable(&on.variable, change).await?;
-    Ok(shown(on.set.id, &changed).into())
+    let caller = on.reader.user.principal();
+    let changed =
+        on.reader.api.admin().save_set_variable(caller, &on.set, Some(&on.variable), change).await?;
+    Ok(variable::of_set(on.set.id, &changed).into())
 }
 
 async fn remove_variable(on: OnSetVariable, _: AuthorizedRequest) -> Result<NoContent> {
-    on.reader.api.admin().delete_object::<Variable>(on.variable.id).await?;
+    let admin = on.reader.api.admin();
+    let delete = admin.delete_object::<Variable>(on.variable.id);
+    admin.change_variable_set(on.reader.user.principal(), &on.set, &[], delete).await?;
     Ok(NoContent)
 }
 
 async fn attach(on: OnVariableSet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
-    let (admin, targets) = (on.reader.api.admin(), request.body.ids());
+    let admin = on.reader.api.admin();
+    let targets = request.body.ids();
     admin.check_variable_set_targets(&on.set, &targets).await?;
-    admin.relink(Link::VariableSet, on.set.id, targets, Relink::Add).await?;
+    let attach = admin.relink(Link::VariableSet, on.set.id, targets.clone(), Relink::Add);
+    admin.change_variable_set(on.reader.user.principal(), &on.set, &targets, attach).await?;
     Ok(NoContent)
 }
 
 async fn detach(on: OnVariableSet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
-    on.reader.api.admin().relink(Link::VariableSet, on.set.id, request.body.ids(), Relink::Remove).await?;
+    let admin = on.reader.api.admin();
+    let detach = admin.relink(Link::VariableSet, on.set.id, request.body.ids(), Relink::Remove);
+    admin.change_variable_set(on.reader.user.principal(), &on.set, &[], detach).await?;
     Ok(NoContent)
 }

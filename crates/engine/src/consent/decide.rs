@@ -199,6 +199,7 @@ impl Engine {
         let note = |kind, action: &str, text| self.note(*caller, run, workspace, Some(kind), action, text);
         let mut notes = Vec::new();
         if !overridden.is_empty() {
+            store::audit_fact("overridden", overridden.clone());
             notes.push(note(NoteKind::Override, &format!("Overrode {}", overridden.join(" and ")), reason));
         }
         match effect {

@@ -57,6 +57,7 @@ impl Engine {
         token: &KnownToken,
         may_be_stolen: bool,
     ) -> Result<Vec<Object<Token>>, Refusal> {
+        store::audit_fact("holder", token.holder().name());
         let mut change = AccessChange::default();
         match token {
             KnownToken::Configured { .. } => change.records.push(Revoked(token.credential()).saved(ACCOUNTS)),
@@ -77,6 +78,7 @@ impl Engine {
         held.retain(|token| {
             authorizer.is_held(&token.credential()) && !authorizer.is_revoked(&token.credential())
         });
+        store::audit_fact("tokens", Vec::from_iter(held.iter().map(|token| token.credential().to_string())));
         let stored = self.store().tracked::<HeldToken>(ACCOUNTS).await?;
         let configured = self.store().tracked::<HeldConfiguredToken>(ACCOUNTS).await?;
         let records = stored.iter().map(|one| one.removed(ACCOUNTS));
@@ -102,6 +104,7 @@ impl Engine {
         roster::record(&context.settings, &config).await?;
         let person = context.store.person(name).await?.filter(|_| config.users.contains_key(name));
         let mut person = person.ok_or_else(|| Refusal::not_found(format!("user {name:.254}")))?;
+        store::audit_fact("user", name);
         let mut change = decide(&mut person);
         change.records.push(person.saved(ACCOUNTS));
         self.change_access(change).await

@@ -22,7 +22,8 @@ impl Context {
             }
         }
         for workspace in workspaces {
-            self.cancel_all(workspace).await?;
+            // The deletion can still be refused.
+            store::audited_as("workspace.cancel-runs", Box::pin(self.cancel_all(workspace))).await?;
         }
         for workspace in workspaces {
             self.wait_until_idle(workspace.id).await?;

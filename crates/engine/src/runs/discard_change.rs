@@ -35,8 +35,8 @@ impl Engine {
         let note = self.note(caller, &run, &workspace, None, "Discarded the change", comment.as_deref());
         let flag =
             RunWrite::Refusal { run: run.id, intent: Intent::Refusal, by: caller.name(), at: self.now() };
-        store.record_together(vec![flag]).await.map_err(Refusal::of_record)?;
-        store.create(note).await?;
+        store::audited_as("run.flag", store.record_together(vec![flag])).await.map_err(Refusal::of_record)?;
+        store::unaudited(store.create(note)).await?;
         if run.state.is_final() && is_undecided {
             return Ok(());
         }

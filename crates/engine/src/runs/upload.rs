@@ -87,7 +87,8 @@ impl Engine {
         message: String,
     ) -> Result<(), Refusal> {
         let result = ConfigurationResult::Errored { message };
-        self.context.store.finish_configuration_version(version.id, result, self.context.now()).await?;
+        let write = self.context.store.finish_configuration_version(version.id, result, self.context.now());
+        store::audited_as("configuration.reject", write).await?;
         Ok(())
     }
 

@@ -24,5 +24,9 @@ pub(crate) async fn take_due_steps(context: &Context) -> Result<(), store::Error
         baselines::complete_all(context).await?;
         store.finish_upgrade(UpgradeStep::Baselines).await?;
     }
+    if store.is_upgrade_due(UpgradeStep::AuditFacts).await? {
+        store.complete_audit_log().await?;
+        store.finish_upgrade(UpgradeStep::AuditFacts).await?;
+    }
     Ok(())
 }

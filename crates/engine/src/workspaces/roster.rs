@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use authz::roster::{self, Event, Step};
+use authz::{config_pool_id, config_team_id};
 use config::Config;
 use futures::future::BoxFuture;
-use store::{ACCOUNTS, AuditEvent, CreatedUser, Revoked, Tracked as _};
+use lifecycle::id::OrganizationId;
+use store::{ACCOUNTS, AuditEvent, ConfigNames, CreatedUser, Revoked, Tracked as _};
 
 use super::running::WorkspaceSettings;
 
@@ -16,6 +18,7 @@ pub(crate) fn record<'a>(
 ) -> BoxFuture<'a, Result<(), store::Error>> {
     Box::pin(store::unaudited(async move {
         let (store, present) = (&settings.store, roster::people_of(config));
+        record_names(settings, config).await?;
         let mut recorded = store.people().await?;
         if recorded.is_empty() {
             store.record_first_people(present.clone()).await?;
@@ -30,7 +33,10 @@ pub(crate) fn record<'a>(
         for step in steps {
             match step.event {
                 Event::Noted => {}
-                Event::Removed => take(settings, step, "user.remove").await?,
+                Event::Removed => {
+                    settings.authz.uses().forget_user(&step.user);
+                    take(settings, step, "user.remove").await?;
+                }
                 Event::CredentialReplaced => take(settings, step, "user.replace-credential").await?,
                 Event::NameReused => {
                     take(settings, step, "user.reuse-name").await?;
@@ -40,6 +46,17 @@ pub(crate) fn record<'a>(
         }
         forget_replaced_accounts(settings, config).await
     }))
+}
+
+/// Tells the audit log the names behind the IDs that have no record.
+async fn record_names(settings: &WorkspaceSettings, config: &Config) -> Result<(), store::Error> {
+    let stored = settings.store.tracked::<ConfigNames>(ACCOUNTS).await?.pop().unwrap_or_default();
+    let mut names = stored.clone();
+    let teams = config.teams.keys().map(String::as_str).chain([config::OWNERS]);
+    names.0.extend(teams.map(|name| (config_team_id(name).to_string(), name.to_owned())));
+    names.0.extend(config.agent_pools.keys().map(|name| (config_pool_id(name).to_string(), name.clone())));
+    names.0.insert(OrganizationId::CONFIG_FILE.to_string(), config.organization.clone());
+    settings.store.track(Vec::from_iter((names != stored).then(|| names.saved(ACCOUNTS)))).await
 }
 
 async fn take(

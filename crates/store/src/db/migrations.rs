@@ -12,7 +12,7 @@ use crate::Error;
 type Step = (i64, &'static str, &'static str);
 
 /// The SQLite migrations, in order. Never edit a released one.
-pub(super) const SQLITE: [Step; 35] = [
+pub(super) const SQLITE: [Step; 36] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -48,6 +48,7 @@ pub(super) const SQLITE: [Step; 35] = [
     (33, "flags", include_str!("../../migrations/0033_flags.sql")),
     (34, "trigger_messages", include_str!("../../migrations/0034_trigger_messages.sql")),
     (35, "waivers", include_str!("../../migrations/0035_waivers.sql")),
+    (36, "audit facts", include_str!("../../migrations/0036_audit_facts.sql")),
 ];
 
 /// Returns the latest schema version that this release supports.
@@ -57,7 +58,7 @@ pub(crate) fn newest_migration() -> i64 {
 
 /// The PostgreSQL migrations. The first creates the schema that SQLite has at the same version.
 #[cfg(any(test, feature = "postgres"))]
-pub(super) const POSTGRES: [Step; 18] = [
+pub(super) const POSTGRES: [Step; 19] = [
     (18, "schema", include_str!("../../migrations/postgres/0018_schema.sql")),
     (19, "cluster", include_str!("../../migrations/postgres/0019_cluster.sql")),
     (20, "audit", include_str!("../../migrations/postgres/0020_audit.sql")),
@@ -76,6 +77,7 @@ pub(super) const POSTGRES: [Step; 18] = [
     (33, "flags", include_str!("../../migrations/postgres/0033_flags.sql")),
     (34, "trigger_messages", include_str!("../../migrations/postgres/0034_trigger_messages.sql")),
     (35, "waivers", include_str!("../../migrations/postgres/0035_waivers.sql")),
+    (36, "audit facts", include_str!("../../migrations/postgres/0036_audit_facts.sql")),
 ];
 
 pub(super) fn migrator(steps: &[Step]) -> Migrator {

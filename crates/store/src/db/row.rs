@@ -147,5 +147,6 @@ from_row! {
     Option<String> = |row| row.try_get(0)?;
     (String, i64) = |row| (row.try_get(0)?, row.try_get(1)?);
     (String, String) = |row| (row.try_get(0)?, row.try_get(1)?);
+    (i64, String, String) = |row| (row.try_get(0)?, row.try_get(1)?, row.try_get(2)?);
     (String, String, String) = |row| (row.try_get(0)?, row.try_get(1)?, row.try_get(2)?);
 }

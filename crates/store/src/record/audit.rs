@@ -5,9 +5,14 @@ use std::fmt;
 use std::str::FromStr;
 
 use jiff::Timestamp;
+use lifecycle::Consent;
+use lifecycle::id::{RunId, WorkspaceId};
 use serde::{Deserialize, Serialize};
 
-/// An audited action. It never holds a secret or free text.
+use super::run::Run;
+use super::tracked::Tracked;
+
+/// An audited action. It holds all that its sentence says, and never a secret.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditEvent {
     /// The principal.
@@ -20,7 +25,7 @@ pub struct AuditEvent {
     pub target: String,
     /// The names of the attributes that were set.
     pub attributes: Vec<String>,
-    /// The values of attributes that cannot be secret, such as an access level.
+    /// The values of attributes that cannot be secret, such as an access level, and what the store adds about the records.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub facts: BTreeMap<String, serde_json::Value>,
     /// The records involved. The store adds their names, their parents, and the records that the write creates.
@@ -32,6 +37,73 @@ impl AuditEvent {
     pub fn of_config_file(action: &str, target: String, attributes: Vec<String>) -> Self {
         let actor = "system:config-file".to_owned();
         Self { actor, action: action.to_owned(), target, attributes, ..Self::default() }
+    }
+
+    /// The start of an apply, with whose consent it has.
+    pub(crate) fn of_apply(run: &Run, is_confirmed: bool) -> Self {
+        let mut facts = BTreeMap::from([("queued-by".to_owned(), run.created_by.clone().into())]);
+        let action = if is_confirmed {
+            let mut users = Vec::from_iter(run.approvals().confirmations.iter().map(|one| one.by.clone()));
+            let last = run.confirmed_by.clone().filter(|user| !users.contains(user));
+            users.extend(last);
+            facts.insert("confirmed-by".to_owned(), users.into());
+            "run.apply"
+        } else {
+            let consent = match run.facts.consent {
+                Consent::TriggerSetting => "auto-apply-run-trigger",
+                Consent::WorkspaceSetting => "auto-apply",
+                Consent::Creator | Consent::None => "creator",
+            };
+            facts.insert("consent".to_owned(), consent.into());
+            "run.auto-apply"
+        };
+        Self {
+            actor: "system:daemon".to_owned(),
+            action: action.to_owned(),
+            target: run.id.to_string(),
+            facts,
+            resources: vec![AuditResource::new(run.id)],
+            ..Self::default()
+        }
+    }
+
+    /// The run that it is about.
+    pub fn run(&self) -> Option<RunId> {
+        self.resources.iter().find_map(|resource| resource.id.parse().ok())
+    }
+
+    /// The workspaces that it involves, with their names at the time.
+    pub fn workspaces(&self) -> impl Iterator<Item = (WorkspaceId, &str)> {
+        self.resources.iter().filter_map(|one| Some((one.id.parse().ok()?, one.name.as_deref()?)))
+    }
+}
+
+/// The names of the organization, teams and agent pools that the config file has ever defined, by their IDs. They have no rows.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConfigNames(pub BTreeMap<String, String>);
+
+impl Tracked for ConfigNames {
+    const KIND: &'static str = "config-names";
+    const AFFECTS_CONSENT: bool = false;
+}
+
+/// One of the names of a workspace that has been renamed. It outlives the workspace, as its entries do.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WorkspaceName {
+    /// The workspace's ID.
+    pub workspace: WorkspaceId,
+    /// The name.
+    pub name: String,
+    /// When it got another, if that is known.
+    pub until: Option<Timestamp>,
+}
+
+impl Tracked for WorkspaceName {
+    const KIND: &'static str = "workspace-name";
+    const AFFECTS_CONSENT: bool = false;
+
+    fn name(&self) -> String {
+        format!("{} {}", self.workspace, self.name)
     }
 }
 

@@ -50,7 +50,9 @@ pub use self::vcs::{
 };
 pub use agent::{Agent, AgentDescription, JobRecord, JobUpdate};
 pub use agent_pool::AgentPool;
-pub use audit::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor};
+pub use audit::{
+    AuditCursor, AuditEntry, AuditEvent, AuditResource, ConfigNames, InvalidAuditCursor, WorkspaceName,
+};
 pub use change::{ChangeOutline, change_id};
 pub use comment::{Comment, NoteKind};
 pub use configuration::{
@@ -99,7 +101,7 @@ pub use token::{Credential, HeldConfiguredToken, HeldToken, Revoked, Token, Toke
 pub use tracked::{Tracked, TrackedWrite};
 pub use upgrade_result::UpgradeResult;
 pub use variable::{
-    AppliedSet, SALT, Variable, VariableCategory, VariableSet, VariableSetScope, VariableValue,
+    AppliedSet, SALT, Variable, VariableCategory, VariableEdit, VariableSet, VariableSetScope, VariableValue,
 };
 pub use waiver::{Waived, Waiver};
 pub use workspace::{

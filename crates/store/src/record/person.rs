@@ -123,7 +123,7 @@ pub(crate) struct Namesake {
     pub(crate) name: String,
     /// What the history calls them.
     pub(crate) label: String,
-    /// The position of the last audit entry in which the name means them. Entries never change, so they are labeled when read.
+    /// The position of the last audit entry in which the name means them.
     pub(crate) last_entry: i64,
 }
 

@@ -4,13 +4,15 @@ use std::collections::HashSet;
 
 use futures::TryStreamExt as _;
 use jiff::Timestamp;
-use lifecycle::id::TokenId;
+use lifecycle::id::WorkspaceId;
 
 use super::pattern::literal;
 use super::read::{Record, json, time};
 use crate::Error;
 use crate::db::{Bind as _, Db, Row, Statement, query};
-use crate::record::{AuditCursor, AuditEntry, AuditEvent, AuditResource, Namesake};
+use crate::record::{
+    ACCOUNTS, AuditCursor, AuditEntry, AuditEvent, AuditResource, Tracked as _, WorkspaceName,
+};
 
 const ROWS_PER_INSERT: usize = 200;
 
@@ -22,8 +24,9 @@ const PAGE_BYTES: usize = 1 << 20;
 
 const SELECT: &str = "SELECT CAST(seq AS TEXT) AS id, seq, at, event FROM audit_log";
 
-/// The name of the record `$1`, and up to two records that it belongs to.
-const DESCRIBE: &str = "SELECT id, name, parent, CAST(NULL AS TEXT) AS team FROM objects WHERE id = $1 \
+/// The name of the record `$1`, and up to two records that it belongs to. An object that joins two has the second as its name.
+const DESCRIBE: &str = "SELECT id, name, parent, CASE WHEN kind IN ('rt-', 'wstask-') THEN name END AS team \
+    FROM objects WHERE id = $1 \
     UNION ALL SELECT id, name, NULL, NULL FROM workspaces WHERE id = $1 \
     UNION ALL SELECT id, principal, NULL, NULL FROM tokens WHERE id = $1 \
     UNION ALL SELECT id, NULL, parent, team FROM team_workspace_access WHERE id = $1 \
@@ -45,7 +48,11 @@ pub(crate) async fn describe(
     known.extend(added.into_iter().filter(|resource| seen.insert(resource.id.clone())));
     while let Some(resource) = known.get_mut(next).filter(|_| next < end) {
         next += 1;
-        let Some(row) = query(DESCRIBE).bind(&resource.id).fetch_optional(db).await? else { continue };
+        let Some(row) = query(DESCRIBE).bind(&resource.id).fetch_optional(db).await? else {
+            let whole = whole_of(&resource.id).filter(|id| seen.insert(id.clone()));
+            known.extend(whole.map(AuditResource::new));
+            continue;
+        };
         let record = Record::new(&row)?;
         resource.name = record.get("name")?;
         let owners: [Option<String>; 2] = [record.get("parent")?, record.get("team")?];
@@ -56,8 +63,19 @@ pub(crate) async fn describe(
     Ok(())
 }
 
-pub(crate) async fn insert(db: &mut Db, events: &[AuditEvent], at: Timestamp) -> Result<(), Error> {
-    for batch in events.chunks(ROWS_PER_INSERT) {
+/// The record that a part without a row belongs to. Their IDs differ only in the prefix.
+fn whole_of(id: &str) -> Option<String> {
+    match id.split_once('-')? {
+        ("plan" | "pe" | "asmtres", suffix) => Some(format!("run-{suffix}")),
+        ("ot", suffix) => Some(format!("oc-{suffix}")),
+        _ => None,
+    }
+}
+
+/// Stores the events, with the [facts](super::audit_facts) that hold now.
+pub(crate) async fn insert(db: &mut Db, mut events: Vec<AuditEvent>, at: Timestamp) -> Result<(), Error> {
+    for batch in events.chunks_mut(ROWS_PER_INSERT) {
+        Box::pin(super::audit_facts::complete(db, batch)).await?;
         let row = |event| Ok([time(at).into_value(), json(event)?.into_value()]);
         let rows: Vec<_> = batch.iter().map(row).collect::<Result<_, Error>>()?;
         Statement::new("INSERT INTO audit_log (at, event) ").push_rows(rows).execute(db).await?;
@@ -82,62 +100,71 @@ pub(crate) async fn has_issued(db: &mut Db, cursor: AuditCursor) -> Result<bool,
     Ok(nearest.as_ref().map(read).transpose()?.is_none_or(|entry| entry.cursor == cursor))
 }
 
+/// The entries that contain one of `texts`, oldest first.
 pub(crate) async fn page(
     db: &mut Db,
     after: Option<AuditCursor>,
     since: Option<Timestamp>,
+    texts: &[String],
     limit: u32,
 ) -> Result<Vec<AuditEntry>, Error> {
-    let select = Statement::new(format!("{SELECT} WHERE seq > $1 AND at >= $2 ORDER BY seq LIMIT $3"))
-        .bind(after.map_or(0, |cursor| cursor.seq))
-        .bind(since.map(time).unwrap_or_default())
-        .bind(i64::from(limit));
+    let mut select = containing(texts);
+    select.push(" AND seq > ").push_bind(after.map_or(0, |cursor| cursor.seq));
+    select.push(" AND at >= ").push_bind(since.map(time).unwrap_or_default());
+    select.push(" ORDER BY seq LIMIT ").push_bind(i64::from(limit));
     entries(db, &select).await
 }
 
-/// The entries that contain `text`, ignoring case, newest first.
+/// The entries that contain one of `texts`, newest first.
 pub(crate) async fn newest(
     db: &mut Db,
     before: Option<AuditCursor>,
     until: Option<Timestamp>,
-    text: &str,
+    texts: &[String],
     limit: u32,
 ) -> Result<Vec<AuditEntry>, Error> {
-    let select = format!(
-        r"{SELECT} WHERE seq < $1 AND at < $4 AND lower(event) LIKE lower($2) ESCAPE '\' ORDER BY seq DESC LIMIT $3"
-    );
-    let select = Statement::new(select)
-        .bind(before.map_or(i64::MAX, |cursor| cursor.seq))
-        .bind(format!("%{}%", literal(text)))
-        .bind(i64::from(limit))
-        .bind(time(until.unwrap_or(Timestamp::MAX)));
+    let mut select = containing(texts);
+    select.push(" AND seq < ").push_bind(before.map_or(i64::MAX, |cursor| cursor.seq));
+    select.push(" AND at < ").push_bind(time(until.unwrap_or(Timestamp::MAX)));
+    select.push(" ORDER BY seq DESC LIMIT ").push_bind(i64::from(limit));
     entries(db, &select).await
 }
 
+/// Ignores case. Without texts, it selects all.
+fn containing(texts: &[String]) -> Statement {
+    let mut select = Statement::new(format!("{SELECT} WHERE (1 = {}", u8::from(texts.is_empty())));
+    for text in texts {
+        select.push(" OR lower(event) LIKE lower(").push_bind(format!("%{}%", literal(text)));
+        select.push(r") ESCAPE '\'");
+    }
+    select.push(")");
+    select
+}
+
 async fn entries(db: &mut Db, select: &Statement) -> Result<Vec<AuditEntry>, Error> {
-    let namesakes = super::people::records::<Namesake>(db).await?;
     let (mut rows, mut entries, mut bytes) = (select.fetch(db), Vec::new(), 0);
     while bytes < PAGE_BYTES
         && let Some(row) = rows.try_next().await?
     {
         bytes += row.raw_texts().map(<[u8]>::len).sum::<usize>();
-        entries.push(labeled(read(&row)?, &namesakes));
+        entries.push(read(&row)?);
     }
     Ok(entries)
 }
 
-/// Replaces the names that have since passed to someone else.
-fn labeled(mut entry: AuditEntry, namesakes: &[Namesake]) -> AuditEntry {
-    let AuditEvent { actor, resources, .. } = &mut entry.event;
-    // A token's name is that of its holder.
-    let tokens = resources.iter_mut().filter(|resource| resource.id.parse::<TokenId>().is_ok());
-    for name in tokens.flat_map(|token| &mut token.name).chain([actor]) {
-        let later = namesakes.iter().filter(|one| one.name == *name && one.last_entry >= entry.cursor.seq);
-        if let Some(holder) = later.min_by_key(|one| one.last_entry) {
-            name.clone_from(&holder.label);
-        }
+/// Lets a search for either name find the workspace's entries.
+pub(crate) async fn note_rename(
+    db: &mut Db,
+    workspace: WorkspaceId,
+    old: &str,
+    new: &str,
+) -> Result<(), Error> {
+    if old == new {
+        return Ok(());
     }
-    entry
+    let names = [(old, Some(Timestamp::now())), (new, None)];
+    let records = names.map(|(name, until)| WorkspaceName { workspace, name: name.to_owned(), until });
+    super::tracked::write(db, &records.map(|record| record.saved(ACCOUNTS))).await
 }
 
 /// Returns the number of entries removed.

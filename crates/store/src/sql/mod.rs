@@ -3,6 +3,7 @@
 pub(crate) mod agents;
 pub(crate) mod archive_parts;
 pub(crate) mod audit;
+pub(crate) mod audit_facts;
 pub(crate) mod backing;
 pub(crate) mod baselines;
 pub(crate) mod blob_refs;

@@ -25,7 +25,7 @@ impl Store {
         self.write(Lapses::Nowhere, move |tx| {
             Box::pin(async move {
                 tx.invalidate_nothing();
-                sql::audit::insert(tx.sql(), &events, Timestamp::now()).await?;
+                sql::audit::insert(tx.sql(), events, Timestamp::now()).await?;
                 sql::audit::set_baseline(tx.sql(), &baseline).await
             })
         })
@@ -57,6 +57,17 @@ impl Records {
         since: Option<Timestamp>,
         limit: u32,
     ) -> Result<Vec<AuditEntry>, Error> {
+        self.audit_entries_with(after, since, &[], limit).await
+    }
+
+    /// Like [`Self::audit_log`], but only the entries that contain one of `texts`, if there are any.
+    pub async fn audit_entries_with(
+        &self,
+        after: Option<AuditCursor>,
+        since: Option<Timestamp>,
+        texts: &[String],
+        limit: u32,
+    ) -> Result<Vec<AuditEntry>, Error> {
         let db = &mut self.reader().await?;
         if let Some(cursor) = after
             && !sql::audit::has_issued(db, cursor).await?
@@ -66,18 +77,18 @@ impl Records {
                     .to_owned(),
             ));
         }
-        sql::audit::page(db, after, since, limit).await
+        sql::audit::page(db, after, since, texts, limit).await
     }
 
-    /// The entries before a cursor and a time that contain `text`, newest first. Only an empty page marks the end.
+    /// The entries before a cursor and a time that contain one of `texts`, if there are any, newest first. Only an empty page marks the end.
     pub async fn newest_audit_entries(
         &self,
         before: Option<AuditCursor>,
         until: Option<Timestamp>,
-        text: &str,
+        texts: &[String],
         limit: u32,
     ) -> Result<Vec<AuditEntry>, Error> {
-        sql::audit::newest(&mut self.reader().await?, before, until, text, limit).await
+        sql::audit::newest(&mut self.reader().await?, before, until, texts, limit).await
     }
 
     /// The last baseline given to [`Store::record_config_audit`].

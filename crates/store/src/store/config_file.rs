@@ -168,6 +168,7 @@ async fn store_workspaces(
 async fn update(tx: &mut Tx, before: &Stored, after: &Stored, now: Timestamp) -> Result<Vec<RunId>, Error> {
     let (id, is_renamed) = (after.id, before.name != after.name);
     sql::identity::update(tx.sql(), after).await?;
+    sql::audit::note_rename(tx.sql(), id, &before.name, &after.name).await?;
     if !after.is_removed && (before.is_removed || is_renamed) {
         sql::workspaces::set_removed(tx.sql(), id, None, now).await?;
     }

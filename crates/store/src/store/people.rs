@@ -67,7 +67,7 @@ impl Store {
                 tokens.retain(|token| revoked.iter().any(|selection| selection.covers(token)));
                 for token in &tokens {
                     sql::objects::remove(tx.sql(), &token.id.to_string()).await?;
-                    tx.involves(token.id);
+                    tx.involves_deleted(token.id, &token.data.who);
                 }
                 if let Some(Withdrawal { of, because }) = withdrawal {
                     let holders = tokens.iter().map(|token| token.data.who.clone());

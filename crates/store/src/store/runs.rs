@@ -13,8 +13,8 @@ use lifecycle::{Event, Rule, Stage, State, queue};
 use super::{Change, Records, Store, controls, flags, gate, rollout};
 use crate::consent_inputs::Lapses;
 use crate::record::{
-    Actor, ChosenPool, JournalEntry, Launch, NewRun, Page, PageRequest, Run, RunEvent, RunFilter, RunUpdate,
-    RunWrite, Slice, TrackedWrite,
+    Actor, AuditEvent, ChosenPool, JournalEntry, Launch, NewRun, Page, PageRequest, Run, RunEvent, RunFilter,
+    RunUpdate, RunWrite, Slice, TrackedWrite,
 };
 use crate::writer::{Job, Tx};
 use crate::{Error, RecordError, audit_scope, sql, transition};
@@ -177,7 +177,10 @@ fn make(tx: &mut Tx, write: RunWrite) -> Job<'_, Result<Run, RecordError>> {
             RunWrite::Waive(waiver, waived) => controls::waive(tx, waiver, &waived).await?,
             RunWrite::Create(new, progress) => create(tx, *new, progress).await?,
             RunWrite::Refusal { run, intent, by, at } => flags::refuse(tx, run, intent, &by, at).await?,
-            RunWrite::Audited(event, write) => {
+            RunWrite::Audited(mut event, write) => {
+                if matches!(*write, RunWrite::Refusal { .. }) {
+                    "run.flag".clone_into(&mut event.action);
+                }
                 let run = make(tx, *write).await?;
                 audit_scope::store_for_part(tx, *event).await?;
                 run
@@ -202,7 +205,11 @@ pub(super) async fn launch(tx: &mut Tx, checked: Launch) -> Result<Run, RecordEr
     let controls = controls::with_freezes(tx.sql(), &run, &happened).await?;
     let (happened, permit) =
         match gate::check(tx.sql(), &run, gate::approval(&run, &happened.auto_apply), &controls).await? {
-            Ok(permit) => (happened, Some(permit)),
+            Ok(permit) => {
+                let is_confirmed = matches!(gate::approval(&run, &happened.auto_apply), Approval::Confirmed);
+                audit_scope::store_for_part(tx, AuditEvent::of_apply(&run, is_confirmed)).await?;
+                (happened, Some(permit))
+            }
             Err(held @ (Denied::Frozen(_) | Denied::Held(_))) => {
                 return Err(RecordError::Held(held.to_string()));
             }

@@ -17,6 +17,15 @@ impl Store {
         self.write_unaudited(Lapses::Nowhere, |tx| Box::pin(upgrade::convert_rows(tx.sql()))).await
     }
 
+    /// Takes [`UpgradeStep::AuditFacts`], a batch at a time. It needs the [`ConfigNames`](crate::ConfigNames).
+    pub async fn complete_audit_log(&self) -> Result<(), Error> {
+        let mut next = Some(upgrade::audit_facts::Progress::default());
+        while let Some(progress) = next {
+            next = self.write(Lapses::Nowhere, move |tx| Box::pin(progress.advance(tx.sql()))).await?;
+        }
+        Ok(())
+    }
+
     /// Whether the data still needs this step.
     pub async fn is_upgrade_due(&self, step: UpgradeStep) -> Result<bool, Error> {
         upgrade::is_due(&mut self.reader().await?, step).await

@@ -4,6 +4,7 @@
 //! writes. The store takes the steps that need only its rows whenever it opens. `engine::upgrade` takes those that need a run's
 //! files or the config file.
 
+pub(crate) mod audit_facts;
 mod plan_hazards;
 mod run_facts;
 mod run_plans;
@@ -33,6 +34,8 @@ pub enum UpgradeStep {
     TriggerMessages = 6,
     /// Moves each waiver out of its comment.
     Waivers = 7,
+    /// Stores with each entry of the audit log what was looked up to show it.
+    AuditFacts = 8,
 }
 
 /// Until these are done, runs may be unreadable.

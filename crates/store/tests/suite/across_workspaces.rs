@@ -95,5 +95,5 @@ pub(crate) async fn resource_history_matches_whole_addresses(store: Store) {
         [all[2].clone(), all[0].clone()]
     );
     assert!(store.unindexed_changes(app.id, 9).await.unwrap().is_empty());
-    assert_eq!(store.newest_audit_entries(None, None, "%", 9).await.unwrap().len(), 0);
+    assert_eq!(store.newest_audit_entries(None, None, &["%".to_owned()], 9).await.unwrap().len(), 0);
 }

@@ -3,7 +3,6 @@
 use std::fmt::Display;
 use std::str::FromStr;
 
-use authz::Authorizer;
 use store::{AuditEntry, AuditEvent, AuditResource};
 
 use crate::jsonapi::{ApiError, Query, Result};
@@ -27,15 +26,12 @@ pub(super) fn parameter<T: FromStr<Err: Display>>(query: &Query, name: &str) -> 
     query.get(name).map(str::parse).transpose().map_err(invalid)
 }
 
-pub(super) fn line(AuditEntry { cursor, event }: AuditEntry, directory: &Authorizer) -> wire::AuditLine {
+pub(super) fn line(AuditEntry { cursor, event }: AuditEntry) -> wire::AuditLine {
     let AuditEvent { actor, token, action, target, attributes, facts, resources } = event;
-    let resource = |AuditResource { id, name }| {
-        // The store does not know the teams of the config file, whose IDs derive from their names.
-        let name = name.or_else(|| Some(directory.team(id.parse().ok()?)?.name));
-        wire::AuditResource { id, name }
-    };
-    let resources = resources.into_iter().map(resource).collect();
-    let (cursor, time) = (cursor.to_string(), cursor.at);
+    let resources =
+        resources.into_iter().map(|AuditResource { id, name }| wire::AuditResource { id, name }).collect();
+    let time = cursor.at;
+    let cursor = cursor.to_string();
     wire::AuditLine {
         entry: wire::AuditEntry { cursor, time, actor, token, action, target, attributes, resources },
         facts,

@@ -4,17 +4,19 @@ mod entries;
 pub(super) mod search;
 mod sentence;
 mod wording;
+mod workspaces;
 
 use std::io;
 
 use self::entries::{line, parameter, text_parameter};
+use self::workspaces::WorkspaceFilter;
 use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::{AuthorizedRequest, JsonLines, OnDaemon, Plain, Raw};
-use crate::reader::Reader;
 
-pub(super) const PARAMETERS: [Parameter; 2] = [
+pub(super) const PARAMETERS: [Parameter; 3] = [
     Parameter::new("after", "The cursor of the last entry that you have read."),
     Parameter::new("since", "The earliest time, in RFC 3339 format."),
+    workspaces::PARAMETER,
 ];
 
 const PAGE_SIZE: u32 = 1000;
@@ -23,16 +25,25 @@ pub(super) async fn export(
     on: OnDaemon,
     request: AuthorizedRequest,
 ) -> Result<Raw<JsonLines<wire::AuditLine>>> {
-    let Reader { api, user } = &on.reader;
-    let (after, since) = (parameter(&request.query, "after")?, parameter(&request.query, "since")?);
-    let entries = api.store().audit_log(after, since, PAGE_SIZE).await.map_err(|error| match error {
-        store::Error::Refused(why) => ApiError::conflict(why),
-        other => other.into(),
-    })?;
+    let store = on.reader.api.store();
+    let mut after = parameter(&request.query, "after")?;
+    let since = parameter(&request.query, "since")?;
+    let filter = WorkspaceFilter::of(&request.query, store).await?;
+    let texts = filter.texts();
     let mut lines = Vec::new();
-    for entry in entries {
-        serde_json::to_writer(&mut lines, &line(entry, &user.authorizer)).map_err(io::Error::other)?;
-        lines.push(b'\n');
+    // An empty page would end the export.
+    while lines.is_empty() {
+        let entries =
+            store.audit_entries_with(after, since, &texts, PAGE_SIZE).await.map_err(|error| match error {
+                store::Error::Refused(why) => ApiError::conflict(why),
+                other => other.into(),
+            })?;
+        let Some(last) = entries.last() else { break };
+        after = Some(last.cursor);
+        for entry in entries.into_iter().filter(|entry| filter.selects(entry)) {
+            serde_json::to_writer(&mut lines, &line(entry)).map_err(io::Error::other)?;
+            lines.push(b'\n');
+        }
     }
     Ok(Raw::with(lines, []))
 }
@@ -45,8 +56,8 @@ pub(super) const NEWEST_PARAMETERS: [Parameter; 2] = [
 const NEWEST_PAGE_SIZE: u32 = 100;
 
 pub(super) async fn newest(on: OnDaemon, request: AuthorizedRequest) -> Result<Plain<Vec<wire::AuditLine>>> {
-    let Reader { api, user } = &on.reader;
-    let (before, text) = (parameter(&request.query, "before")?, text_parameter(&request.query, "q")?);
-    let entries = api.store().newest_audit_entries(before, None, text, NEWEST_PAGE_SIZE).await?;
-    Ok(Plain(entries.into_iter().map(|entry| line(entry, &user.authorizer)).collect()))
+    let before = parameter(&request.query, "before")?;
+    let texts = [text_parameter(&request.query, "q")?.to_owned()];
+    let entries = on.reader.api.store().newest_audit_entries(before, None, &texts, NEWEST_PAGE_SIZE).await?;
+    Ok(Plain(entries.into_iter().map(line).collect()))
 }

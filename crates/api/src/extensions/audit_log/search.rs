@@ -5,15 +5,16 @@ use store::AuditCursor;
 use wire::{AuditSentence, AuditSentences, AuditTopic};
 
 use super::entries::{line, parameter, text_parameter};
-use super::sentence::{Names, runs_of};
+use super::sentence::sentence;
+use super::workspaces::{self, WorkspaceFilter};
 use crate::jsonapi::{Parameter, Result};
-use crate::operation::{Action, AuthorizedRequest, OnDaemon, Plain};
+use crate::operation::{AuthorizedRequest, OnDaemon, Plain};
 
 pub(in crate::extensions) const PARAMETERS: [Parameter; 8] = [
     Parameter::new("before", "The `next` of the previous page."),
     Parameter::new("user", "Selects what this user did."),
     Parameter::new("topic", "Selects one kind of action, such as approvals."),
-    Parameter::new("workspace", "Selects the entries about the workspace that had this name."),
+    workspaces::PARAMETER,
     Parameter::new("since", "The earliest time, in RFC 3339 format."),
     Parameter::new("until", "The time before which entries were written, in RFC 3339 format."),
     Parameter::new("reads", "With true, includes reads of states and plans."),
@@ -27,7 +28,6 @@ const MAX_BATCHES: usize = 20;
 
 struct Filter<'a> {
     user: &'a str,
-    workspace: &'a str,
     topic: Option<AuditTopic>,
     has_reads: bool,
     words: Vec<String>,
@@ -36,13 +36,6 @@ struct Filter<'a> {
 impl Filter<'_> {
     fn selects(&self, sentence: &AuditSentence) -> bool {
         let entry = &sentence.line.entry;
-        let is_about_workspace = || {
-            entry.target.strip_prefix("workspace.") == Some(self.workspace)
-                || entry
-                    .resources
-                    .iter()
-                    .any(|one| one.id.starts_with("ws-") && one.name.as_deref() == Some(self.workspace))
-        };
         let has_words = || {
             let details = serde_json::to_string(&sentence.line).unwrap_or_default();
             let all = format!("{} {} {details}", sentence.text(), keywords(sentence.topic)).to_lowercase();
@@ -56,7 +49,6 @@ impl Filter<'_> {
         };
         (self.user.is_empty() || entry.actor == self.user)
             && has_topic
-            && (self.workspace.is_empty() || is_about_workspace())
             && (self.words.is_empty() || has_words())
     }
 }
@@ -74,38 +66,27 @@ pub(in crate::extensions) async fn list(
     on: OnDaemon,
     request: AuthorizedRequest,
 ) -> Result<Plain<AuditSentences>> {
-    let (store, user, query) = (on.reader.api.store(), &on.reader.user, &request.query);
+    let store = on.reader.api.store();
+    let query = &request.query;
     let filter = Filter {
         user: text_parameter(query, "user")?,
-        workspace: text_parameter(query, "workspace")?,
         topic: parameter(query, "topic")?,
         has_reads: parameter(query, "reads")?.unwrap_or_default(),
         words: text_parameter(query, "q")?.split_whitespace().map(str::to_lowercase).collect(),
     };
     let (since, until): (Option<Timestamp>, _) = (parameter(query, "since")?, parameter(query, "until")?);
-    // The database skips most other entries. It has a removed user's name without the label.
-    let mentioned = if filter.workspace.is_empty() {
-        filter.user.split(' ').next().unwrap_or_default()
-    } else {
-        filter.workspace
-    };
+    let workspaces = WorkspaceFilter::of(query, store).await?;
+    // The database skips most other entries.
+    let mentioned = if filter.user.is_empty() { workspaces.texts() } else { vec![filter.user.to_owned()] };
     let mut before: Option<AuditCursor> = parameter(query, "before")?;
     let mut page = AuditSentences { entries: Vec::new(), next: None };
     for _ in 0..MAX_BATCHES {
-        let mut entries = store.newest_audit_entries(before, until, mentioned, BATCH_SIZE).await?;
+        let mut entries = store.newest_audit_entries(before, until, &mentioned, BATCH_SIZE).await?;
         entries.retain(|entry| since.is_none_or(|since| entry.cursor.at >= since));
         let Some(last) = entries.last() else { return Ok(Plain(page)) };
         before = Some(last.cursor);
-        let lines = Vec::from_iter(entries.into_iter().map(|entry| line(entry, &user.authorizer)));
-        let mut runs =
-            store.runs_with(&Vec::from_iter(lines.iter().filter_map(|line| runs_of(line).next()))).await?;
-        let workspaces =
-            store.workspaces_with(&Vec::from_iter(runs.values().map(|run| run.workspace))).await?;
-        runs.retain(|_, run| {
-            workspaces.get(&run.workspace).is_some_and(|one| user.access(one).allows(Action::Read))
-        });
-        let names = Names { authorizer: &user.authorizer, runs: &runs };
-        for sentence in lines.into_iter().map(|line| names.sentence(line)).filter(|one| filter.selects(one)) {
+        entries.retain(|entry| workspaces.selects(entry));
+        for sentence in entries.into_iter().map(line).map(sentence).filter(|one| filter.selects(one)) {
             if page.entries.len() == PAGE_SIZE {
                 page.next = page.entries.last().map(|last| last.line.entry.cursor.clone());
                 return Ok(Plain(page));
