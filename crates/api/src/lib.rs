@@ -74,7 +74,7 @@ pub use crate::operation::{
     Audit, BodyInfo, Content, Operation, Parameter, Permission, SchemaOf, Success, Variable,
 };
 pub use crate::serve::serve;
-pub use crate::state::ApiState;
+pub use crate::state::{ApiState, ConfigOrigin, MachineCheck};
 pub use crate::tls::{Tls, TlsError};
 
 /// Returns all API operations.

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use admin::Admin;
+use config::Config;
 use engine::Engine;
+use futures::future::BoxFuture;
 use jiff::Timestamp;
 use lifecycle::Stage;
 use lifecycle::id::{ConfigurationVersionId, PolicySetVersionId, RunId, StateVersionId, WorkspaceId};
@@ -29,6 +31,20 @@ pub(crate) struct Unfinished {
     pub(crate) runs: Vec<Run>,
 }
 
+/// Who has written a configuration.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ConfigOrigin {
+    /// The daemon's files have it.
+    Installed,
+    /// A client has sent it, so it must not make the daemon read a file.
+    Candidate,
+}
+
+/// Checks the settings that depend on the machine, as a reload from the second configuration to the first does. Returns what it
+/// could not check, or the reason for a rejection.
+pub type MachineCheck =
+    for<'a> fn(&'a mut Config, &'a Config, ConfigOrigin) -> BoxFuture<'a, Result<Vec<String>, String>>;
+
 /// State shared by all handlers. Cheap to clone.
 #[derive(Clone)]
 pub struct ApiState(Arc<Inner>);
@@ -51,6 +67,7 @@ struct Inner {
     unfinished: ReadCache<WorkspaceId, Unfinished>,
     resource_counts: ResourceCounts,
     rejected_reload: watch::Sender<Option<RejectedReload>>,
+    check_machine: MachineCheck,
 }
 
 impl ApiState {
@@ -58,7 +75,11 @@ impl ApiState {
     ///
     /// # Errors
     /// [`UrlSigningKeyError`] if the URL signing key cannot be read or created in the data directory.
-    pub fn new(engine: Engine, shutdown: CancellationToken) -> Result<Self, UrlSigningKeyError> {
+    pub fn new(
+        engine: Engine,
+        shutdown: CancellationToken,
+        check_machine: MachineCheck,
+    ) -> Result<Self, UrlSigningKeyError> {
         let signing_key = match engine.shared_url_key() {
             Some(key) => UrlSigningKey::new(key),
             None => UrlSigningKey::load_or_create(&engine.config().server.data_dir)?,
@@ -81,12 +102,17 @@ impl ApiState {
             unfinished: ReadCache::default(),
             resource_counts: ResourceCounts::default(),
             rejected_reload: watch::Sender::default(),
+            check_machine,
         })))
     }
 
     /// Why the config file was not reloaded. The daemon sets it, and owners read it.
     pub fn rejected_reload(&self) -> &watch::Sender<Option<RejectedReload>> {
         &self.0.rejected_reload
+    }
+
+    pub(crate) fn machine_check(&self) -> MachineCheck {
+        self.0.check_machine
     }
 
     pub(crate) fn diffs(&self) -> &DiffCache {

@@ -203,13 +203,7 @@ impl Config {
             Some(recipe) if !found.is_empty() => {
                 evaluate_again(&self.file, recipe, found.iter().map(wanted).collect())
             }
-            // The outline of a candidate has no text.
-            _ => {
-                let copy = |(block, one): &(&DiscoverBlock, &Discovered)| {
-                    (one.name.clone(), WorkspaceConfig { name: one.name.clone(), ..block.template.clone() })
-                };
-                (found.iter().map(copy).collect(), None)
-            }
+            _ => (HashMap::new(), None),
         }
     }
 }

@@ -55,6 +55,7 @@
 //! workspace name. 10,000 workspaces load in about 0.1 s.
 
 mod automation;
+mod candidate;
 mod context;
 mod controls;
 mod decode;
@@ -98,6 +99,7 @@ mod values;
 pub use automation::{
     Commenting, DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, ScheduledRun, VcsConfig,
 };
+pub use candidate::Candidate;
 pub use controls::{ApprovalConfig, ChangeAction, ChangeFilter, FreezeConfig};
 pub use diagnostic::{Code, Diagnostic, Diagnostics, Related, Severity};
 pub use discover::{Discovered, Known, Presence, Root, RootId, Scan, Selector};

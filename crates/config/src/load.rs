@@ -8,6 +8,7 @@ use files::text::{TextError, check_line_endings, decode as decode_text};
 use hcl_reader::{Block, Body};
 use indexmap::IndexMap;
 
+use crate::candidate::Candidate;
 use crate::context::{Context, Names, Wanted};
 use crate::diagnostic::{Code, Counts, Diagnostic, Diagnostics, Severity};
 use crate::fields::Fields;
@@ -76,13 +77,15 @@ impl Config {
     /// # Errors
     ///
     /// As for [`load`](Self::load).
-    pub fn load_candidate(
+    pub fn read_candidate(
         candidate: &Path,
         installed: &Path,
         host: &dyn Host,
-    ) -> Result<Loaded, Diagnostics> {
-        Self::check_as(candidate.display().to_string(), installed, &Staged { host, candidate, installed })
-            .into_result()
+    ) -> Result<Candidate, Diagnostics> {
+        let staged = Staged { host, candidate, installed };
+        let recorder = Recorder(&staged, Answers::default().into());
+        Self::check_as(candidate.display().to_string(), installed, &recorder).into_result()?;
+        Ok(Candidate::of(recorder.1.into_inner()))
     }
 
     /// Checks the file at `path`, using `name` for it in diagnostics.

@@ -490,15 +490,11 @@ impl PolicySetConfig {
 }
 
 impl Config {
-    /// Formats a location as `file:line`, without revealing the config directory. Omits the line for a snapshot's
-    /// outline, which has none.
+    /// Formats a location as `file:line`, without revealing the config directory.
     pub fn short_location(&self, DefinedAt(location, path): &DefinedAt) -> String {
         let relative = self.file.parent().and_then(|directory| path.strip_prefix(directory).ok());
         let file = relative.unwrap_or_else(|| path.file_name().unwrap_or_default().as_ref());
-        match location.line {
-            0 => file.display().to_string(),
-            line => format!("{}:{line}", file.display()),
-        }
+        format!("{}:{}", file.display(), location.line)
     }
 
     /// Returns the team's access level in `workspace`. If the workspace was removed from the config, uses `last`, its

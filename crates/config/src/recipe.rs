@@ -12,10 +12,10 @@ use crate::host::Host;
 /// What the host answered. As a [`Host`], it gives only those answers, so the name of a directory cannot select a secret.
 #[derive(Default)]
 pub(crate) struct Answers {
-    variables: HashMap<String, OsString>,
-    directories: HashMap<PathBuf, bool>,
-    files: HashMap<PathBuf, Vec<u8>>,
-    searches: HashMap<(PathBuf, String), Vec<PathBuf>>,
+    pub(crate) variables: HashMap<String, OsString>,
+    pub(crate) directories: HashMap<PathBuf, bool>,
+    pub(crate) files: HashMap<PathBuf, Vec<u8>>,
+    pub(crate) searches: HashMap<(PathBuf, String), Vec<PathBuf>>,
 }
 
 /// The main file's text and the answers. `None` unless a block has `discover`. Ignored by comparisons and `Debug`.

@@ -10,6 +10,7 @@ use runner::reserve;
 use tokio::task::JoinHandle;
 
 use crate::actors::Root;
+use crate::audit::ConfigAudit;
 use crate::context::{Context, Parts};
 use crate::engine::Engine;
 use crate::reload::prefetch_versions;
@@ -60,9 +61,9 @@ impl Engine {
     }
 
     async fn start_actors(mut parts: Parts) -> Result<(Self, JoinHandle<()>), StartError> {
-        crate::audit::record_start(&parts.store, &parts.config).await?;
         let derived = derived::load(&parts.store).await?;
         parts.config = derived::expanded(&parts.config, &derived);
+        ConfigAudit { store: &parts.store, now: (parts.clock)() }.start(&parts.config).await?;
         let authz = AuthorizerCache::load(parts.store.records().clone(), parts.config.clone()).await?;
         let context = Arc::new(Context::new(parts, authz, derived));
         context.settings.freezes.load(&context.store).await?;

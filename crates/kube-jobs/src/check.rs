@@ -1,6 +1,6 @@
 //! Tests a pool's settings against its cluster, with dry runs.
 
-use config::{Config, KubernetesConfig};
+use config::{AgentPoolConfig, Config, KubernetesConfig};
 use lifecycle::Stage;
 use lifecycle::id::RunId;
 use runner::protocol::Ticket;
@@ -26,8 +26,7 @@ pub async fn check(config: &mut Config, running: Option<&Config>) -> Result<(), 
             continue;
         }
         let error = |(setting, problem)| Error { pool: name.clone(), setting, problem };
-        let template =
-            Template::parse(settings.pod_template.expose()).map_err(|problem| error((TEMPLATE, problem)))?;
+        let template = template(pool, settings)?;
         let connected = Cluster::connect(settings).await;
         let cluster = connected.map_err(|failure| error((KUBECONFIG, failure.to_string())))?.dry_run();
         match Box::pin(try_requests(&cluster, settings, &template)).await {
@@ -38,6 +37,19 @@ pub async fn check(config: &mut Config, running: Option<&Config>) -> Result<(), 
         }
     }
     Ok(())
+}
+
+/// Checks what needs no access to the pool's cluster.
+///
+/// # Errors
+/// The pod template is invalid.
+pub fn check_offline(pool: &AgentPoolConfig) -> Result<(), Error> {
+    pool.kubernetes.as_ref().map_or(Ok(()), |settings| template(pool, settings).map(drop))
+}
+
+fn template(pool: &AgentPoolConfig, settings: &KubernetesConfig) -> Result<Template, Error> {
+    let error = |problem| Error { pool: pool.name.clone(), setting: TEMPLATE, problem };
+    Template::parse(settings.pod_template.expose()).map_err(error)
 }
 
 async fn try_requests(

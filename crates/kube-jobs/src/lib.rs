@@ -21,6 +21,9 @@ mod unavailable;
 
 pub use error::Error;
 #[cfg(not(feature = "client"))]
-pub use unavailable::{check, run};
+pub use unavailable::{check, check_offline, run};
 #[cfg(feature = "client")]
-pub use {check::check, controller::run};
+pub use {
+    check::{check, check_offline},
+    controller::run,
+};

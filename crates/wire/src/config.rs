@@ -1,7 +1,5 @@
 //! Config file status and reload previews, visible to owners.
 
-use std::collections::BTreeMap;
-
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -62,9 +60,10 @@ pub struct RejectedReload {
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct ConfigDiffRequest {
-    /// The settings of each block, as `signalbox config diff FILE` flattens them. Without it, the daemon reads its own files.
+    /// The files and variables that `signalbox config diff FILE` has read, in a form that can change with each release. Without it,
+    /// the daemon reads its own files.
     #[serde(default)]
-    pub candidate: Option<BTreeMap<String, BTreeMap<String, String>>>,
+    pub candidate: Option<serde_json::Value>,
 }
 
 /// The changes that a reload would make.
@@ -85,12 +84,15 @@ pub struct ConfigPreview {
     pub diff: ConfigDiff,
     /// The effects on workspaces and their waiting plans.
     pub workspaces: Vec<WorkspaceEffect>,
+    /// What could not be checked, and the root modules that would get no workspace.
+    #[serde(default)]
+    pub warnings: Vec<String>,
 }
 
 impl ConfigPreview {
     /// The preview of a reload that would be rejected.
     pub fn rejected(errors: Vec<String>) -> Self {
-        Self { diff: ConfigDiff { errors, changes: Vec::new() }, workspaces: Vec::new() }
+        Self { diff: ConfigDiff { errors, changes: Vec::new() }, ..Self::default() }
     }
 }
 
@@ -121,7 +123,7 @@ impl WorkspaceEffect {
 }
 
 /// The kind of effect that a reload has on a stored workspace.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum WorkspaceEffectKind {
     /// The workspace is renamed.
@@ -174,7 +176,7 @@ impl WorkspaceNotice {
 }
 
 /// The kind of change to a block or setting.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ConfigAction {
     /// The block or setting is added.
@@ -198,7 +200,7 @@ pub struct ConfigBlockChange {
 }
 
 /// A setting that differs. The values of secrets and variables are never included.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ConfigSettingChange {
     /// The name, such as `auto_apply` or `variables.region`.

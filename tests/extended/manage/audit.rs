@@ -29,7 +29,7 @@ async fn download_entries_survive_crash_and_restore() {
     let before = entries(&world, "");
     assert_eq!(
         Vec::from_iter(before.iter().map(|entry| &entry["action"])),
-        ["config.load", "POST /api/v2/runs"]
+        ["config.load", "POST /api/v2/runs", "run.auto-apply"]
     );
     fails(&world, "operator", "audit", 1, "owner");
     assert!(world.cli("planner").args(["state", "pull", "net"]).output().unwrap().status.success());
@@ -48,7 +48,7 @@ async fn download_entries_survive_crash_and_restore() {
     );
 
     let all = entries(&world, " --since 1h");
-    assert!(all.len() == 5 && !json!(all).to_string().contains("hunter"), "{all:?}");
+    assert!(all.len() == 6 && !json!(all).to_string().contains("hunter"), "{all:?}");
     let backup = world.path().join("backup.tar.gz").display().to_string();
     run_with_config_ok(&world, &["backup", &backup]);
     ok(&world, "workspace create lost");
@@ -57,7 +57,7 @@ async fn download_entries_survive_crash_and_restore() {
     fs::remove_dir_all(world.data_dir()).unwrap();
     run_with_config_ok(&world, &["restore", &backup]);
     world.start_daemon();
-    assert_eq!(entries(&world, "")[..5], all);
+    assert_eq!(entries(&world, "")[..6], all);
     fails(&world, "owner", &format!("audit{lost}"), 1, "a backup was restored");
 }
 
@@ -147,5 +147,5 @@ async fn conflicting_reload_is_recorded_as_rejected() {
         let actions = Vec::from_iter(entries(&world, &cursor).iter().map(|entry| entry["action"].clone()));
         actions.contains(&json!("config.reject")).then_some(actions)
     };
-    assert_eq!(wait_for("the rejection", rejected).await, ["config.reload", "config.add", "config.reject"]);
+    assert_eq!(wait_for("the rejection", rejected).await, ["config.reload", "config.reject"]);
 }

@@ -1,13 +1,14 @@
 //! The daemon's config file, for owners: whether its last reload was rejected, and what a reload would change.
 
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::Request;
-use config::diff::{Action, BlockChange, SettingChange, Snapshot};
-use config::{Config, Severity, SystemHost};
-use engine::{ControlChange, Release, SyncError};
+use config::diff::{Action, BlockChange, SettingChange};
+use config::{Candidate, Config, Severity, SystemHost};
+use engine::{Admitted, ControlChange, Release, SyncError};
 use schemars::SchemaGenerator;
 use store::{Resources, SyncReport};
 use wire::{
@@ -15,13 +16,13 @@ use wire::{
     WorkspaceEffect, WorkspaceEffectKind,
 };
 
-use crate::ApiState;
 use crate::jsonapi::{ApiError, Result};
 use crate::operation::{AuthorizedRequest, Body, BodyInfo, OnDaemon, Outline, Plain};
 use crate::spool::{self, Limits};
+use crate::{ApiState, ConfigOrigin};
 
-/// Enough for the settings of about 30,000 workspaces.
-const CANDIDATE: Limits = Limits { size: 16 << 20, time: Duration::from_secs(60) };
+/// Twice the limit of one config file, because JSON escapes its quotes and line breaks.
+const CANDIDATE: Limits = Limits { size: 2 * SystemHost::FILE_LIMIT, time: Duration::from_secs(60) };
 
 pub(super) async fn status(on: OnDaemon, _: AuthorizedRequest) -> Result<Plain<ConfigStatus>> {
     let api = &on.reader.api;
@@ -49,38 +50,54 @@ pub(super) async fn discovery(
     Ok(Plain(all.collect()))
 }
 
-/// The client evaluates a candidate, because the daemon would give its `file` and `env` calls access to the daemon's secrets.
+/// Takes the steps of a reload without their effects, and then predicts what discovery will add.
 pub(super) async fn diff(
     on: OnDaemon,
     request: AuthorizedRequest<ConfigDiffRequest>,
 ) -> Result<Plain<ConfigPreview>> {
-    let engine = on.reader.api.engine();
-    let (running, candidate) = (engine.config(), request.body.candidate.map(Snapshot));
-    let loading =
-        async_util::spawn_blocking(move || (load(&running, candidate.as_ref()), running, candidate));
-    let (loaded, running, candidate) = loading.await.map_err(io::Error::other)?;
-    let new = match loaded {
-        Ok(new) => new,
+    let api = &on.reader.api;
+    let engine = api.engine();
+    let running = engine.config();
+    let candidate =
+        request.body.candidate.map(serde_json::from_value::<Candidate>).transpose().map_err(|_| {
+            ApiError::bad_request(
+                "the candidate is invalid; use `signalbox config diff` of the daemon's version",
+            )
+        })?;
+    let origin = if candidate.is_some() { ConfigOrigin::Candidate } else { ConfigOrigin::Installed };
+    let file = running.file.clone();
+    let loaded =
+        async_util::spawn_blocking(move || load(&file, candidate)).await.map_err(io::Error::other)?;
+    let admitting = async {
+        let mut config = loaded?;
+        let unchecked =
+            api.machine_check()(&mut config, &running, origin).await.map_err(|error| vec![error])?;
+        Ok((engine.admit_reload(&Arc::new(config)).await?, unchecked))
+    };
+    let (Admitted { config: admitted, synced }, mut warnings) = match admitting.await {
+        Ok(admitted) => admitted,
         Err(errors) => return Ok(Plain(ConfigPreview::rejected(errors))),
     };
-    let (expanded, unsearched) = on
-        .reader
-        .api
-        .watcher()
-        .preview_discovery(&new)
-        .await
-        .map_err(|error| io::Error::other(error.to_string()))?;
-    if let Some(name) = expanded.lost.iter().find(|name| running.block_of(name).is_some()) {
-        return Ok(Plain(ConfigPreview::rejected(vec![format!(
-            "the block of {name} is invalid: {}",
-            expanded.error
-        )])));
+    let synced = synced?;
+    let searched = api.watcher().preview_discovery(&admitted).await;
+    let (expanded, unsearched) = searched.map_err(|error| io::Error::other(error.to_string()))?;
+    if !expanded.lost.is_empty() {
+        let names = text::some_listed(&Vec::from_iter(expanded.lost), 3, "and");
+        warnings
+            .push(format!("discovery will omit {names}, for which the block is invalid: {}", expanded.error));
     }
-    let new = Arc::new(expanded.config);
-    let synced = match engine.preview_reload(&new).await {
-        Ok(synced) => synced,
-        Err(SyncError::Conflicts(conflicts)) => return Ok(Plain(ConfigPreview::rejected(conflicts))),
-        Err(SyncError::Store(error)) => return Err(error.into()),
+    let discovered = Arc::new(expanded.config);
+    let (new, synced) = if discovered == admitted {
+        (admitted, synced)
+    } else {
+        match engine.preview_sync(&discovered).await {
+            Ok(synced) => (discovered, synced),
+            Err(SyncError::Store(error)) => return Err(error.into()),
+            Err(conflict) => {
+                warnings.push(format!("discovery will change no workspace, because {conflict}"));
+                (admitted, synced)
+            }
+        }
     };
     let mut workspaces = effects(&synced);
     for block in new
@@ -103,19 +120,17 @@ pub(super) async fn diff(
     }
     let controls = Box::pin(engine.preview_controls(&new, &synced)).await?;
     workspaces.extend(controls.into_iter().flat_map(control_effects));
-    let changes = async_util::spawn_blocking(move || match candidate {
-        None if synced.renamed.is_empty() => running.changes(&new),
-        _ => running.changes_with_renames(candidate.unwrap_or_else(|| Snapshot::of(&new)), &synced.renamed),
-    });
+    let changes = async_util::spawn_blocking(move || running.changes_with_renames(&new, &synced.renamed));
     let changes = changes.await.map_err(io::Error::other)?.into_iter().map(block).collect();
-    Ok(Plain(ConfigPreview { diff: wire::ConfigDiff { errors: Vec::new(), changes }, workspaces }))
+    Ok(Plain(ConfigPreview { diff: wire::ConfigDiff { errors: Vec::new(), changes }, workspaces, warnings }))
 }
 
-fn load(running: &Config, candidate: Option<&Snapshot>) -> std::result::Result<Config, Vec<String>> {
-    if let Some(candidate) = candidate {
-        return Ok(candidate.outline(running));
-    }
-    Config::load(&running.file, &SystemHost).map(|loaded| loaded.config).map_err(|findings| {
+fn load(file: &Path, candidate: Option<Candidate>) -> std::result::Result<Config, Vec<String>> {
+    let loaded = match candidate {
+        Some(candidate) => candidate.load(file, &SystemHost),
+        None => Config::load(file, &SystemHost),
+    };
+    loaded.map(|loaded| loaded.config).map_err(|findings| {
         findings
             .iter()
             .filter(|finding| finding.severity == Severity::Error)

@@ -6,6 +6,7 @@
 
 mod audit;
 mod authorisation;
+mod config_changes;
 mod configuration_uploads;
 mod conformance;
 mod logs;

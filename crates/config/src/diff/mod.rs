@@ -1,14 +1,17 @@
-//! Compares two configurations, without revealing secrets or the values of variables.
+//! Compares two expanded configurations, without revealing secrets or the values of variables.
 
 mod checksums;
-mod outline;
+mod grouping;
 mod settings;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+
+use serde_json::Value;
 
 use crate::model::Config;
 pub use checksums::Checksums;
-use settings::DIGEST_PREFIX;
+pub use grouping::group_alike;
+use settings::{DELETED, DIGEST_PREFIX};
 
 /// The settings of the `server` block that are read only at startup.
 pub(crate) const NEED_RESTART: [&str; 19] = [
@@ -33,15 +36,19 @@ pub(crate) const NEED_RESTART: [&str; 19] = [
     "previous_encryption_keys",
 ];
 
+/// The settings whose values are names of users, groups, workspaces or other blocks.
+const OF_NAMES: [&str; 6] =
+    ["members", "oidc_groups", "project", "renamed_from", "agent_pool", "remote_state_consumers"];
+
+/// A block's values as JSON, by name. One that may be secret is replaced by its digest, which a weak password does not survive,
+/// so these never leave this module.
 type Settings = BTreeMap<String, String>;
 
-/// The settings of each block, by addresses such as `server` and `workspace.network`. A value that may be secret is replaced
-/// by its digest. Digests of weak passwords can be guessed, so do not give a snapshot to anyone who lacks the secrets.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Snapshot(pub BTreeMap<String, Settings>);
+/// The settings of blocks, by addresses such as `server` and `workspace.network`.
+type Blocks = BTreeMap<String, Settings>;
 
 /// The kind of change to a block or setting.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Action {
     /// Present only in the new configuration.
     Add,
@@ -77,67 +84,68 @@ pub struct SettingChange {
     pub needs_restart: bool,
 }
 
-impl Snapshot {
-    /// Flattens a configuration.
-    pub fn of(config: &Config) -> Self {
-        Self::select(config, &mut |_, _| true)
-    }
+/// Whether a setting is a flag, a grant or a list of names. The audit log records such values, and no summary omits them.
+pub fn is_fact(name: &str, value: Option<&str>) -> bool {
+    let is_flag =
+        matches!(value, Some("true" | "false")) && (!name.contains('.') || name.starts_with("vcs."));
+    is_flag || name.starts_with("access.") || OF_NAMES.contains(&name)
+}
 
-    /// Snapshots only the blocks that `keep` selects, because a full snapshot of many workspaces is large.
-    fn select(config: &Config, keep: &mut dyn FnMut(&str, &Settings) -> bool) -> Self {
-        let mut blocks = BTreeMap::new();
-        settings::each_block(config, &mut |address, settings| {
-            if keep(&address, &settings) {
-                blocks.insert(address, settings);
-            }
-        });
-        Self(blocks)
+impl SettingChange {
+    /// The new value if it [is a fact](is_fact). It is null for a setting that was removed.
+    pub fn fact(&self) -> Option<Value> {
+        let after = self.after.as_deref();
+        is_fact(&self.name, after)
+            .then(|| after.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default())
     }
+}
 
-    fn changes(&self, new: &Self) -> Vec<BlockChange> {
-        let empty = Settings::new();
-        let change = |(address, action, before, after): Difference<'_, Settings>| BlockChange {
-            address: address.to_owned(),
-            action,
-            settings: after
-                .map(|after| setting_changes(address, before.unwrap_or(&empty), after))
-                .unwrap_or_default(),
-        };
-        differences(&self.0, &new.0).map(change).collect()
+impl BlockChange {
+    /// The name of the workspace that it is about. The template of a block with `discover` is none.
+    pub fn workspace(&self) -> Option<&str> {
+        self.address.strip_prefix("workspace.").filter(|name| !name.ends_with('*'))
     }
 }
 
 impl Config {
     /// Returns the changes from `self` to `new`, sorted by address.
     pub fn changes(&self, new: &Self) -> Vec<BlockChange> {
+        self.changes_with_renames(new, &[])
+    }
+
+    /// Like [`changes`](Self::changes), but compares each renamed workspace with its previous block. `renamed` holds
+    /// `(old, new)` names.
+    pub fn changes_with_renames(&self, new: &Self, renamed: &[(String, String)]) -> Vec<BlockChange> {
+        let address = |name| format!("workspace.{name}");
+        let known = renamed.iter().filter(|(from, _)| self.block_of(from).is_some());
+        let moved: HashMap<_, _> = known.map(|(from, to)| (address(from), address(to))).collect();
+        let replaced: HashSet<_> = moved.values().collect();
+        let each_old = |visit: &mut dyn FnMut(String, Settings)| {
+            settings::each_block(self, &mut |address, settings| match moved.get(&address) {
+                Some(to) => visit(to.clone(), settings),
+                None if replaced.contains(&address) => {}
+                None => visit(address, settings),
+            });
+        };
+        // Only the blocks that differ are kept as maps, because those of many workspaces are large.
         let json = |settings: &Settings| serde_json::json!(settings).to_string();
         let mut unmatched = BTreeMap::new();
-        settings::each_block(self, &mut |address, settings| drop(unmatched.insert(address, json(&settings))));
-        let after = Snapshot::select(new, &mut |address, settings| {
-            !remove_equal(&mut unmatched, address, &json(settings))
+        each_old(&mut |address, settings| drop(unmatched.insert(address, json(&settings))));
+        let mut after = Blocks::new();
+        settings::each_block(new, &mut |address, settings| {
+            if unmatched.get(&address) == Some(&json(&settings)) {
+                unmatched.remove(&address);
+            } else {
+                after.insert(address, settings);
+            }
         });
-        Snapshot::select(self, &mut |address, _| unmatched.contains_key(address)).changes(&after)
-    }
-
-    /// Like [`changes`](Self::changes), for a configuration that another process evaluated.
-    pub fn changes_to(&self, mut new: Snapshot) -> Vec<BlockChange> {
-        Snapshot::select(self, &mut |address, settings| !remove_equal(&mut new.0, address, settings))
-            .changes(&new)
-    }
-
-    /// Like [`changes_to`](Self::changes_to), but compares each renamed workspace with its previous block. `renamed`
-    /// holds `(old, new)` names.
-    pub fn changes_with_renames(&self, new: Snapshot, renamed: &[(String, String)]) -> Vec<BlockChange> {
-        if renamed.is_empty() {
-            return self.changes_to(new);
-        }
-        let (mut old, address) = (Snapshot::of(self), |name| format!("workspace.{name}"));
-        let moved: Vec<_> = renamed
-            .iter()
-            .filter_map(|(from, to)| Some((address(to), old.0.remove(&address(from))?)))
-            .collect();
-        old.0.extend(moved);
-        old.changes(&new)
+        let mut before = Blocks::new();
+        each_old(&mut |address, settings| {
+            if unmatched.contains_key(&address) {
+                before.insert(address, settings);
+            }
+        });
+        block_changes(&before, &after)
     }
 
     /// The settings of `server` that differ in `new` and take effect only after a restart.
@@ -148,9 +156,20 @@ impl Config {
     }
 }
 
-/// Removes the block at `address` if it equals `block`, and returns whether it did.
-fn remove_equal<T: PartialEq>(blocks: &mut BTreeMap<String, T>, address: &str, block: &T) -> bool {
-    blocks.get(address) == Some(block) && blocks.remove(address).is_some()
+/// A workspace whose directory was deleted keeps its settings for a destroy run, but counts as removed until it returns.
+fn block_changes(old: &Blocks, new: &Blocks) -> Vec<BlockChange> {
+    let empty = Settings::new();
+    let is_deleted = |settings: Option<&Settings>| settings.map(|settings| settings.contains_key(DELETED));
+    let change = |(address, action, before, after): Difference<'_, Settings>| {
+        let since = |before| after.map(|after| setting_changes(address, before, after)).unwrap_or_default();
+        let (action, settings) = match (is_deleted(before), is_deleted(after)) {
+            (Some(false), Some(true)) => (Action::Remove, Vec::new()),
+            (Some(true), Some(false)) => (Action::Add, since(&empty)),
+            _ => (action, since(before.unwrap_or(&empty))),
+        };
+        BlockChange { address: address.to_owned(), action, settings }
+    };
+    differences(old, new).map(change).collect()
 }
 
 /// A key with its old and new value.
@@ -173,8 +192,11 @@ fn differences<'a, T: PartialEq>(
     })
 }
 
+fn shown(value: Option<&String>) -> Option<String> {
+    value.filter(|value| !value.starts_with(DIGEST_PREFIX)).cloned()
+}
+
 fn setting_changes(address: &str, old: &Settings, new: &Settings) -> Vec<SettingChange> {
-    let shown = |value: Option<&String>| value.filter(|value| !value.starts_with(DIGEST_PREFIX)).cloned();
     let change = |(name, action, before, after): Difference<'_, String>| SettingChange {
         name: name.to_owned(),
         action,

@@ -5,23 +5,25 @@ use std::fmt::Display;
 use std::path::Path;
 use std::time::Duration;
 
+use indexmap::IndexMap;
 use jiff::SignedDuration;
-use lifecycle::CommandOptions;
+use lifecycle::controls::Freeze;
 use lifecycle::hook::Hook;
 use lifecycle::integration::{TaskTerms, enforcement_level};
 use lifecycle::retention::Retention;
+use lifecycle::{AccessLevel, CommandOptions};
 use serde::Serialize;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use vcs_types::{Connection, Credentials, Secret, Site, TagFilter};
 
 use crate::automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, VcsConfig};
-use crate::controls::{ApprovalConfig, FreezeConfig};
+use crate::controls::{ApprovalConfig, ChangeFilter, FreezeConfig};
 use crate::identities::{AgentPoolConfig, KubernetesConfig, TeamConfig, UserConfig};
 use crate::isolation::IsolationMode;
 use crate::model::{
-    Config, EngineChoice, EngineConfig, GitSource, ModuleConfig, OidcConfig, PolicySetConfig, PolicySource,
-    ServerConfig, Source, TlsConfig, UpstreamEntries, WorkspaceConfig,
+    Config, Discovery, EngineChoice, EngineConfig, GitSource, ModuleConfig, OidcConfig, PolicySetConfig,
+    PolicySource, ServerConfig, Source, TlsConfig, UpstreamEntries, WorkspaceConfig,
 };
 use crate::objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 use crate::sensitive::Sensitive;
@@ -30,6 +32,12 @@ use crate::values::{HttpHost, Pattern, TokenDigest};
 
 /// Marks a value as a digest. No JSON text has this prefix.
 pub(super) const DIGEST_PREFIX: &str = "#";
+
+/// The label of a discovered workspace's block.
+pub(super) const DISCOVERED_BY: &str = "discovered_by";
+
+/// Marks a discovered workspace whose directory was deleted.
+pub(super) const DELETED: &str = "deleted";
 
 #[derive(Default)]
 struct Block(BTreeMap<String, String>);
@@ -85,6 +93,10 @@ impl Block {
 
     fn patterns(&mut self, name: &str, patterns: &[Pattern]) {
         self.show(name, patterns.iter().map(Pattern::as_str).collect::<Vec<_>>());
+    }
+
+    fn access(&mut self, access: &IndexMap<String, AccessLevel>) {
+        access.iter().for_each(|(team, level)| self.show(&format!("access.{team}"), level.as_str()));
     }
 
     fn engine(&mut self, EngineChoice { engine, terraform_version, terraform }: &EngineChoice) {
@@ -221,8 +233,8 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
         run_tasks,
         workspaces,
         discover,
-        retired: _,
-        other_names: _,
+        retired,
+        other_names,
         recipe: _,
     } = config;
     visit("server".to_owned(), of_server(server));
@@ -251,24 +263,37 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
         });
     }
     for rule in approvals.values() {
-        let ApprovalConfig { name, workspaces, teams, count, forge_reviews, filter, override_teams } = rule;
+        let ApprovalConfig {
+            name,
+            workspaces,
+            projects,
+            teams,
+            count,
+            forge_reviews,
+            filter,
+            override_teams,
+        } = rule;
+        let ChangeFilter { actions, addresses } = filter;
         add(format!("approval.{name}"), &|block| {
             block.show("workspaces", Vec::from_iter(workspaces.iter().map(Pattern::as_str)));
+            block.show("projects", projects);
             block.show("teams", teams);
             block.show("count", count);
             block.show("forge_reviews", forge_reviews);
-            block.show("actions", &filter.actions);
-            block.show("addresses", &filter.addresses);
+            block.show("actions", actions);
+            block.show("addresses", addresses);
             block.show("override_teams", override_teams);
         });
     }
     for FreezeConfig { freeze, from, minutes, override_teams } in freezes.values() {
-        add(format!("freeze.{}", freeze.name), &|block| {
-            block.show("workspaces", &freeze.workspaces);
-            block.show("reason", &freeze.reason);
+        let Freeze { name, reason, workspaces, projects, started_by: _, until } = freeze;
+        add(format!("freeze.{name}"), &|block| {
+            block.show("workspaces", workspaces);
+            block.show("projects", projects);
+            block.show("reason", reason);
             block.show("cron", minutes.as_ref().map(ToString::to_string));
             block.show("from", from);
-            block.show("until", freeze.until);
+            block.show("until", until);
             block.show("override_teams", override_teams);
         });
     }
@@ -303,8 +328,12 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
     for (name, one) in run_tasks {
         add(format!("run_task.{name}"), &|block| run_task(one, block));
     }
-    for (name, one) in workspaces.iter().filter(|(_, one)| one.discovery.is_none()) {
-        add(format!("workspace.{name}"), &|block| workspace(one, &server.retention, block));
+    for (name, one) in workspaces.iter().chain(retired) {
+        add(format!("workspace.{name}"), &|block| {
+            workspace(one, &server.retention, block);
+            block.show(DELETED, retired.contains_key(name).then_some(true));
+            block.show("other_names", other_names.get(name));
+        });
     }
     for (label, one) in discover {
         add(format!("workspace.{label}-*"), &|block| {
@@ -482,6 +511,7 @@ fn policy_set(set: &PolicySetConfig, block: &mut Block) {
         source,
         policies_path,
         workspaces,
+        projects,
         time_limit,
         opa,
         parameters,
@@ -497,6 +527,7 @@ fn policy_set(set: &PolicySetConfig, block: &mut Block) {
     }
     block.show("policies_path", policies_path);
     block.patterns("workspaces", workspaces);
+    block.show("projects", projects);
     block.duration("time_limit", Some(*time_limit));
     block.path("opa", opa.as_ref());
     block.map("parameters", parameters);
@@ -523,8 +554,9 @@ fn module(module: &ModuleConfig, block: &mut Block) {
 }
 
 fn project(project: &ProjectConfig, block: &mut Block) {
-    let ProjectConfig { description, tags, variable_sets, notifications, defined_at: _ } = project;
+    let ProjectConfig { description, access, tags, variable_sets, notifications, defined_at: _ } = project;
     block.hide("description", description);
+    block.access(access);
     block.tags(tags);
     block.show("variable_sets", variable_sets);
     notifications.iter().for_each(|one| block.notification(one));
@@ -587,9 +619,9 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         upstream_entries: UpstreamEntries { depends_on, run_triggers },
         depends_on: _,
         unmatched_depends_on: _,
-        derived_depends_on: _,
+        derived_depends_on,
         run_on_changed_outputs,
-        discovery: _,
+        discovery,
         run_triggers: _,
         remote_state_consumers,
         retention,
@@ -604,6 +636,12 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         run_tasks,
         hooks,
     } = workspace;
+    if let Some(Discovery { label, environment, is_proposed, before: _ }) = discovery {
+        block.show(DISCOVERED_BY, label);
+        block.show("discovered_environment", environment);
+        block.show("discovered_dependencies", derived_depends_on);
+        block.show("proposed", is_proposed.then_some(true));
+    }
     // List the names, so that reordering hooks counts as a change.
     block.show("hooks", hooks.iter().map(|hook| &hook.name).collect::<Vec<_>>());
     for Hook { name, when, command, time_limit, skips_pull_requests, exports_to_pull_requests } in hooks {
@@ -651,7 +689,7 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
     }
     lifecycle::workspace_options!(show_options);
     block.sensitive("sensitive_backend_config", sensitive_backend_config);
-    access.iter().for_each(|(team, level)| block.show(&format!("access.{team}"), level.as_str()));
+    block.access(access);
     block.show("renamed_from", renamed_from);
     block.show("adopt", adopt.then_some(true));
     block.show("depends_on", depends_on);

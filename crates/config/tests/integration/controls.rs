@@ -1,6 +1,5 @@
 //! Tests of `approval` and `freeze` blocks.
 
-use config::diff::Snapshot;
 use config::{Config, Diagnostics, Loaded};
 
 use crate::common::FakeHost;
@@ -46,29 +45,4 @@ fn the_reason_of_a_freeze_is_limited_in_bytes() {
     assert!(freeze("é".repeat(2048)).is_ok());
     let error = freeze("é".repeat(2049)).unwrap_err().to_string();
     assert!(error.contains("`reason` has 4098 bytes, and the limit is 4096"), "{error}");
-}
-
-#[test]
-fn the_outline_of_a_candidate_has_its_rules_and_freezes() {
-    let running = parse("approval \"old\" {}\nfreeze \"old\" { from = \"2027-01-01\" }").unwrap().config;
-    let candidate = parse(
-        r#"
-        approval "db" {
-          workspaces     = ["live-prod-*"]
-          teams          = ["owners"]
-          actions        = ["delete"]
-          addresses      = ["*db*"]
-          override_teams = ["owners"]
-        }
-        freeze "weekend" {
-          cron      = "* * * * SAT,SUN"
-          time_zone = "Europe/Berlin"
-          from      = "2027-01-01"
-          until     = "2028-01-01"
-          reason    = "No one is on call"
-        }"#,
-    );
-    let candidate = candidate.unwrap().config;
-    let outline = Snapshot::of(&candidate).outline(&running);
-    assert_eq!((outline.approvals, outline.freezes), (candidate.approvals, candidate.freezes));
 }

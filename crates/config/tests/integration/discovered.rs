@@ -81,7 +81,8 @@ fn patterns_follow_the_roots_of_the_branch() {
         assert!(full.unmatched_dependencies(name).is_empty() && dependencies(&empty, name).is_empty());
         assert_eq!(empty.unmatched_dependencies(name), ["staging-*"]);
     }
-    assert_eq!(config.changes(&full), []);
+    let changed = Vec::from_iter(empty.changes(&full).into_iter().map(|change| change.address));
+    assert_eq!(changed, ["workspace.staging-app", "workspace.staging-db"]);
 }
 
 #[test]

@@ -1,33 +1,18 @@
-//! Loads the key of stored stamps, which is created on first use.
+//! Caches the key of stored stamps.
 
-use lifecycle::id::OrganizationId;
 use ring::hmac;
-use store::{Object, StampKey, unless_lost};
 
 use crate::context::Context;
+use crate::stamp_key;
 
 pub(super) async fn of(context: &Context) -> Result<&hmac::Key, store::Error> {
-    context.readiness.key.get_or_try_init(|| store::unaudited(load_or_create(context))).await
+    context.readiness.key.get_or_try_init(|| load_or_create(context)).await
 }
 
-/// A lost key is replaced, which only repeats the plans of pull requests.
 async fn load_or_create(context: &Context) -> Result<hmac::Key, store::Error> {
-    let store = &context.store;
-    let mut secret = None;
-    if let Some(newest) = store.readable_objects::<StampKey>().await?.pop() {
-        secret = unless_lost(store.blobs().read_secret(newest.data.key).await)?;
-    }
-    let secret = match secret {
+    let secret = match stamp_key::load(&context.store).await? {
         Some(secret) => secret,
-        None => {
-            let secret = authz::new_token().map_err(store::Error::Refused)?;
-            let key = store.blobs().put_secret(&secret).await?;
-            let organization = OrganizationId::CONFIG_FILE;
-            store
-                .create(Object::new(organization, organization, None, StampKey { key }, context.now()))
-                .await?;
-            secret
-        }
+        None => stamp_key::create(&context.store, context.now()).await?,
     };
     Ok(hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()))
 }

@@ -23,12 +23,12 @@ impl Engine {
         prefetch_versions(&self.context);
     }
 
-    /// Syncs a changed configuration to the store, and then [reconfigures](Self::reconfigure).
+    /// Records a changed configuration in the audit log, syncs it to the store, and then [reconfigures](Self::reconfigure).
     ///
     /// # Errors
-    /// Returns the conflicts with API-managed objects, and changes nothing.
-    pub async fn reload(&self, config: Arc<Config>) -> Result<(), Vec<String>> {
-        sync::reload(&self.context.settings, &config).await?;
+    /// The running configuration stays in effect.
+    pub async fn reload(&self, config: Arc<Config>) -> Result<(), sync::ReloadError> {
+        Box::pin(sync::reload(&self.context.settings, &config)).await?;
         prefetch_versions(&self.context);
         if let Err(error) = Box::pin(derived::prune(&self.context.settings)).await {
             tracing::warn!(%error, "cannot remove the records of deleted `discover` blocks; the next reload tries again");
@@ -36,11 +36,19 @@ impl Engine {
         Ok(())
     }
 
-    /// Previews the workspace changes of [`Self::reload`] for an expanded configuration, without applying them.
+    /// Decides what [`Self::reload`] decides, and changes nothing.
     ///
     /// # Errors
-    /// Returns the conflicts that would reject the reload, or a store error.
-    pub async fn preview_reload(&self, config: &Arc<Config>) -> Result<store::SyncReport, sync::SyncError> {
+    /// Returns the reasons for rejecting the configuration.
+    pub async fn admit_reload(&self, config: &Arc<Config>) -> Result<sync::Admitted, Vec<String>> {
+        sync::admit(&self.context.settings, config).await
+    }
+
+    /// Previews what storing an expanded configuration does to workspaces.
+    ///
+    /// # Errors
+    /// Returns its conflicts with API-managed objects, or a store error.
+    pub async fn preview_sync(&self, config: &Arc<Config>) -> Result<store::SyncReport, sync::SyncError> {
         sync::dry_run(&self.context.settings, config).await
     }
 }

@@ -11,6 +11,7 @@ use watcher_rules::discovery::{
 
 use super::running::WorkspaceSettings;
 use super::sync::{self, SyncError};
+use crate::audit::Facts;
 
 /// A change to what repositories determine.
 #[derive(Default)]
@@ -25,6 +26,8 @@ pub struct DerivedChange {
     pub user: Option<CreatedUser>,
     /// Such a user to remove.
     pub unlinked: Option<CreatedUser>,
+    /// What the audit log records about the cause of `changed` and `withdrawn`, such as the commit.
+    pub cause: Facts,
     /// Written in the same transaction.
     pub progress: Vec<TrackedWrite>,
 }
@@ -128,6 +131,7 @@ impl WorkspaceSettings {
             derived = with(&before, &change);
             config = running.expand(&derived).config;
         }
+        let is_of_roots = !change.changed.is_empty() || !change.withdrawn.is_empty();
         let mut writes = change.progress;
         writes.extend(change.user.map(|user| user.saved(ACCOUNTS)));
         writes.extend(change.unlinked.map(|user| user.removed(ACCOUNTS)));
@@ -144,7 +148,11 @@ impl WorkspaceSettings {
         let config = Arc::new(config);
         *synced = Weak::new();
         sync::store(self, &config, None).await?;
-        self.store.track(writes).await?;
+        if is_of_roots {
+            Box::pin(self.audit().discovery(&running, &config, change.cause, writes)).await?;
+        } else {
+            self.store.track(writes).await?;
+        }
         self.derived.send_replace(Arc::new(derived));
         self.publish(config.clone());
         *synced = Arc::downgrade(&config);

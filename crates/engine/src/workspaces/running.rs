@@ -12,6 +12,7 @@ use tokio::sync::{Mutex, MutexGuard, watch};
 
 use super::declare::FileManaged;
 use super::freezes::Freezes;
+use crate::audit::ConfigAudit;
 use crate::local::machine_settings;
 use crate::repositories::Repositories;
 use crate::run_data::clean_up::PendingCleanup;
@@ -81,6 +82,10 @@ impl WorkspaceSettings {
     pub(super) fn publish(&self, config: Arc<Config>) {
         self.runner.reconfigure(machine_settings(&config, &self.hidden));
         self.authz.set_config(config);
+    }
+
+    pub(super) fn audit(&self) -> ConfigAudit<'_> {
+        ConfigAudit { store: &self.store, now: self.now() }
     }
 
     pub(super) fn authorizer(&self) -> Arc<Authorizer> {

@@ -28,6 +28,25 @@ pub enum SyncError {
     Store(#[from] store::Error),
 }
 
+/// Why a reload took no effect.
+#[derive(Debug, thiserror::Error)]
+pub enum ReloadError {
+    /// The configuration conflicts with API-managed objects, or is invalid for a discovered workspace.
+    #[error("{}", .0.join("; "))]
+    Rejected(Vec<String>),
+    /// The audit log cannot be written.
+    #[error(transparent)]
+    Unrecorded(#[from] store::Error),
+}
+
+/// A configuration that a reload accepts.
+pub struct Admitted {
+    /// The configuration with the workspaces that are discovered so far.
+    pub config: Arc<Config>,
+    /// What storing it does to workspaces. A failure of the store is no reason to reject it.
+    pub synced: Result<SyncReport, store::Error>,
+}
+
 impl From<SyncError> for Refusal {
     fn from(error: SyncError) -> Self {
         match error {
@@ -91,11 +110,13 @@ pub(crate) async fn dry_run(
     Ok(transact(settings, config, blobs, None, SyncMode::DryRun).await?.0)
 }
 
-/// Expands and stores a new configuration, and makes it the running one unless it has conflicts.
-pub(crate) async fn reload(settings: &WorkspaceSettings, config: &Arc<Config>) -> Result<(), Vec<String>> {
-    let mut synced = settings.synced.lock().await;
+/// Decides whether a configuration can replace the running one, and changes nothing. Reloads and their previews share this.
+pub(crate) async fn admit(
+    settings: &WorkspaceSettings,
+    config: &Arc<Config>,
+) -> Result<Admitted, Vec<String>> {
     let derived = settings.derived();
-    let config = &if config.depends_on(&derived) {
+    let config = if config.depends_on(&derived) {
         let Expanded { config, lost, error, .. } = config.expand(&derived);
         if let Some(name) = lost.first() {
             return Err(vec![format!(
@@ -106,20 +127,42 @@ pub(crate) async fn reload(settings: &WorkspaceSettings, config: &Arc<Config>) -
     } else {
         config.clone()
     };
-    // A removal that was never recorded would be undone by a user of the same name.
-    let running = settings.config();
-    if !Weak::ptr_eq(&synced, &Arc::downgrade(&running)) {
-        let unrecorded =
-            |error| vec![format!("the previous reload is not stored yet ({error}); wait for the database")];
-        roster::record(settings, &running).await.map_err(unrecorded)?;
-    }
-    match store(settings, config, None).await {
-        Ok(()) => *synced = Arc::downgrade(config),
+    let synced = match dry_run(settings, &config).await {
+        Ok(report) => Ok(report),
+        Err(SyncError::Store(error)) => Err(error),
         Err(SyncError::Conflicts(conflicts)) => return Err(conflicts),
+    };
+    Ok(Admitted { config, synced })
+}
+
+/// Records a new configuration in the audit log, stores it, and makes it the running one.
+pub(crate) async fn reload(settings: &WorkspaceSettings, config: &Arc<Config>) -> Result<(), ReloadError> {
+    let mut synced = settings.synced.lock().await;
+    let running = settings.config();
+    let audit = settings.audit();
+    // A removal that was never recorded would be undone by a user of the same name.
+    if !Weak::ptr_eq(&synced, &Arc::downgrade(&running)) {
+        roster::record(settings, &running).await?;
+    }
+    let config = match admit(settings, config).await {
+        Ok(admitted) => admitted.config,
+        Err(reasons) => {
+            audit.rejection(&running, false).await?;
+            return Err(ReloadError::Rejected(reasons));
+        }
+    };
+    let is_recorded = audit.reload(&running, &config).await?;
+    match store(settings, &config, None).await {
+        Ok(()) => *synced = Arc::downgrade(&config),
+        // A request has created the conflict since the dry run.
+        Err(SyncError::Conflicts(conflicts)) => {
+            audit.rejection(&running, is_recorded).await?;
+            return Err(ReloadError::Rejected(conflicts));
+        }
         // A revoked token must not wait for the database. The supervisor retries, and no run is queued until then.
         Err(SyncError::Store(error)) => tracing::error!(%error, "the configuration cannot be stored yet"),
     }
-    settings.publish(config.clone());
+    settings.publish(config);
     Box::pin(refresh(settings)).await;
     Ok(())
 }

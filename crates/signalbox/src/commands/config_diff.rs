@@ -6,7 +6,7 @@ use cli::context::Context;
 use cli::failure::{Exit, Failure};
 use cli::paint::{self, Paint};
 use cli::{rejected_reload, terminal};
-use config::diff::Snapshot;
+use config::diff::{group_alike, is_fact};
 use config::{Config, Severity, SystemHost};
 use serde_json::{Value, json};
 use wire::{
@@ -14,13 +14,18 @@ use wire::{
     WorkspaceEffect, WorkspaceEffectKind,
 };
 
+/// How many workspaces of a group are named.
+const NAMED: usize = 3;
+
 pub(super) async fn run(candidate: Option<&Path>, context: &Context) -> Result<Exit, Failure> {
     let (client, output) = (&context.client, context.output);
     let status = client.config_status().await?;
-    let loaded = candidate.map(|file| Config::load_candidate(file, Path::new(&status.file), &SystemHost));
+    let loaded = candidate.map(|file| Config::read_candidate(file, Path::new(&status.file), &SystemHost));
     let preview = match loaded.transpose() {
         Ok(loaded) => {
-            let candidate = loaded.map(|loaded| Snapshot::of(&loaded.config).0);
+            let candidate = loaded.map(serde_json::to_value).transpose().map_err(|error| {
+                Failure::usage(format!("cannot send the copy: {error}"), "give its files names in UTF-8")
+            })?;
             client.config_preview(&ConfigDiffRequest { candidate }).await?
         }
         Err(findings) => {
@@ -38,6 +43,10 @@ pub(super) async fn run(candidate: Option<&Path>, context: &Context) -> Result<E
     } else if diff.errors.is_empty() {
         output.print(&render_changes(&diff.changes, output.paint))?;
         output.print(&render_effects(&preview.workspaces, output.paint))?;
+        let label = output.paint.with(paint::ATTENTION, "warning:");
+        for warning in &preview.warnings {
+            output.print(&format!("{label} {}\n", terminal::line(warning)))?;
+        }
         diff.changes.iter().filter_map(ended_access).for_each(|line| output.note(&terminal::line(&line)));
     } else {
         diff.errors.iter().for_each(|error| output.note(&terminal::line(error)));
@@ -81,7 +90,7 @@ fn ended_access(change: &ConfigBlockChange) -> Option<String> {
     Some(format!("note: {effect}"))
 }
 
-fn document(status: &ConfigStatus, ConfigPreview { diff, workspaces, .. }: &ConfigPreview) -> Value {
+fn document(status: &ConfigStatus, ConfigPreview { diff, workspaces, warnings }: &ConfigPreview) -> Value {
     let parsed =
         |text: &Option<String>| text.as_deref().and_then(|text| serde_json::from_str::<Value>(text).ok());
     let setting = |setting: &ConfigSettingChange| {
@@ -116,6 +125,7 @@ fn document(status: &ConfigStatus, ConfigPreview { diff, workspaces, .. }: &Conf
         "errors": diff.errors,
         "changes": diff.changes.iter().map(block).collect::<Vec<_>>(),
         "workspaces": workspaces.iter().map(effect).collect::<Vec<_>>(),
+        "warnings": warnings,
         "rejected_reload": status.rejected_reload.as_ref().map(|rejected| json!({ "at": rejected.at, "errors": rejected.errors })),
     })
 }
@@ -130,14 +140,24 @@ fn render_changes(changes: &[ConfigBlockChange], paint: Paint) -> String {
         ConfigAction::Remove => paint.with(paint::BAD, "-"),
     };
     let mut text = String::new();
-    for block in changes {
-        text += &format!(
-            "{} {}\n",
-            sign(block.action),
-            paint.with(paint::HEADING, &terminal::line(&block.address))
-        );
-        for setting in &block.settings {
-            text += &format!("    {} {}\n", sign(setting.action), terminal::line(&describe_setting(setting)));
+    for group in groups(changes) {
+        let first = group[0];
+        let heading = match group.len() {
+            1 => first.address.clone(),
+            count => {
+                let names = Vec::from_iter(group.iter().filter_map(|one| workspace(one)).map(str::to_owned));
+                format!("{count} workspaces: {}", ::text::some_listed(&names, NAMED, "and"))
+            }
+        };
+        text +=
+            &format!("{} {}\n", sign(first.action), paint.with(paint::HEADING, &terminal::line(&heading)));
+        for (place, setting) in first.settings.iter().enumerate() {
+            let description = if group.iter().all(|one| one.settings[place] == *setting) {
+                describe_setting(setting)
+            } else {
+                format!("{} = (varies; see --json)", setting.name)
+            };
+            text += &format!("    {} {}\n", sign(setting.action), terminal::line(&description));
         }
     }
     let count = |action| changes.iter().filter(|block| block.action == action).count();
@@ -145,16 +165,51 @@ fn render_changes(changes: &[ConfigBlockChange], paint: Paint) -> String {
     text + &format!("\n{add} to add, {change} to change, {remove} to remove.\n")
 }
 
+fn workspace(change: &ConfigBlockChange) -> Option<&str> {
+    change.address.strip_prefix("workspace.").filter(|name| !name.ends_with('*'))
+}
+
+/// Sums up the many workspaces with the same change, and then those that differ only in values that grant nothing. The members of
+/// a group have settings of the same names.
+fn groups(changes: &[ConfigBlockChange]) -> Vec<Vec<&ConfigBlockChange>> {
+    let equal =
+        group_alike(Vec::from_iter(changes), |&one| workspace(one).map(|_| (one.action, &one.settings)));
+    let outline = |setting: &ConfigSettingChange| {
+        let is_kept = is_fact(&setting.name, setting.after.as_deref());
+        (
+            setting.name.clone(),
+            setting.action,
+            is_kept.then(|| (setting.before.clone(), setting.after.clone())),
+        )
+    };
+    let similar = group_alike(equal, |group| match group[..] {
+        [one] => workspace(one).map(|_| (one.action, Vec::from_iter(one.settings.iter().map(outline)))),
+        _ => None,
+    });
+    similar.into_iter().map(|groups| groups.concat()).collect()
+}
+
 fn render_effects(effects: &[WorkspaceEffect], paint: Paint) -> String {
-    let line = |effect: &WorkspaceEffect| {
+    let line = |group: Vec<&WorkspaceEffect>| {
+        let effect = group[0];
+        let others = Vec::from_iter(group[1..].iter().map(|other| other.name.clone()));
+        let mut message = effect.message.clone();
+        if !others.is_empty() {
+            message += &format!("; likewise {}", text::some_listed(&others, NAMED, "and"));
+        }
         let label = match effect.action {
             WorkspaceEffectKind::Hold => paint.with(paint::BAD, "conflict:"),
             WorkspaceEffectKind::Rename | WorkspaceEffectKind::Adopt => paint.with(paint::FAINT, "note:"),
             _ => paint.with(paint::ATTENTION, "warning:"),
         };
-        format!("{label} {}\n", terminal::line(&effect.message))
+        format!("{label} {}\n", terminal::line(&message))
     };
-    effects.iter().filter(|effect| effect.resource_count != Some(0)).map(line).collect()
+    let shown = Vec::from_iter(effects.iter().filter(|effect| effect.resource_count != Some(0)));
+    let groups = group_alike(shown, |effect| match effect.action {
+        WorkspaceEffectKind::Discover if !effect.name.ends_with('*') => Some((effect.action, String::new())),
+        action => Some((action, effect.message.replace(&effect.name, ""))),
+    });
+    groups.into_iter().map(line).collect()
 }
 
 fn describe_setting(setting: &ConfigSettingChange) -> String {

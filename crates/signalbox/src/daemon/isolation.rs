@@ -42,6 +42,12 @@ pub(crate) fn check(mode: IsolationMode) -> Result<(), Unavailable> {
     );
     let kernel = Isolation::detect();
     supported(mode, kernel)?;
+    warn(mode, kernel);
+    Ok(())
+}
+
+/// Warns about what runs are not kept from.
+pub(super) fn warn(mode: IsolationMode, kernel: Isolation) {
     if mode == IsolationMode::Off {
         tracing::warn!(
             "isolation is off: the code of a run can read the daemon's data and signal its processes"
@@ -52,5 +58,4 @@ pub(crate) fn check(mode: IsolationMode) -> Result<(), Unavailable> {
              (docs/security/isolation.md)"
         );
     }
-    Ok(())
 }

@@ -7,6 +7,7 @@ pub(crate) mod environment;
 mod follower;
 mod forward;
 pub(crate) mod isolation;
+mod machine;
 mod metrics;
 mod notify_systemd;
 mod reload;
@@ -169,7 +170,8 @@ impl Daemon {
         })
         .await?;
         watcher::Watcher::start(&engine).await.inspect_err(|_| engine.stop())?;
-        let state = ApiState::new(engine.clone(), shutdown.clone()).inspect_err(|_| engine.stop())?;
+        let state =
+            ApiState::new(engine.clone(), shutdown.clone(), machine::check).inspect_err(|_| engine.stop())?;
         let router = api::router(state.clone());
         let site = Site::new(client.in_process(router.clone()), Arc::new(ConfigAccounts(engine.clone())));
         let router = web_ui::router(site.clone()).fallback_service(router);

@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::ApiState;
+use api::{ApiState, ConfigOrigin};
 use config::{Config, Diagnostics, Loaded, Severity};
-use engine::Engine;
+use engine::{Engine, ReloadError};
+use executor::Isolation;
 use notify::{RecursiveMode, Watcher as _};
 use tokio::signal::unix::Signal;
 use tokio::sync::mpsc;
@@ -15,7 +16,7 @@ use tokio::time::Instant;
 use wire::RejectedReload;
 
 use super::config_files::ConfigFiles;
-use super::notify_systemd;
+use super::{isolation, machine, notify_systemd};
 use crate::commands::check::check_policy_sets;
 
 /// The debounce interval, because editors write a file in several steps.
@@ -126,23 +127,23 @@ impl Reloader {
             self.engine.store().rotate_credentials(url.expose());
         }
         let before = self.engine.config();
-        if let Err(error) = check(&mut config, &before).await {
+        if let Err(error) = machine::check(&mut config, &before, ConfigOrigin::Installed).await {
             self.hide(&Vec::from_iter(config.secret_files));
             self.reject([error.clone()], 1);
             tracing::error!(%file, "the config file was not reloaded: {error}");
             return Ok(());
         }
-        if let Err(error) = self.engine.audit_reload(&config).await {
-            self.hide(&Vec::from_iter(config.secret_files));
-            return Err(error);
-        }
-        warn_about_policy_sets(&config);
         notify_systemd::reloading();
         let is_same = *before == config;
         // Reload even an equal config, because a block may have moved to another file or line.
         let config = Arc::new(config);
-        if let Err(conflicts) = self.engine.reload(config.clone()).await {
+        if let Err(error) = self.engine.reload(config.clone()).await {
             self.hide(&Vec::from_iter(config.secret_files.iter().cloned()));
+            notify_systemd::ready();
+            let conflicts = match error {
+                ReloadError::Rejected(conflicts) => conflicts,
+                ReloadError::Unrecorded(error) => return Err(error),
+            };
             for conflict in conflicts.iter().take(SHOWN_ERRORS) {
                 tracing::error!(%file, "the config file was not reloaded: {conflict}");
             }
@@ -152,8 +153,11 @@ impl Reloader {
                     .map(|conflict| format!("{conflict}, then save the config file or send SIGHUP")),
                 conflicts.len(),
             );
-            notify_systemd::ready();
-            return self.engine.audit_rejected_reload().await;
+            return Ok(());
+        }
+        warn_about_policy_sets(&config);
+        if config.server.isolation != before.server.isolation {
+            isolation::warn(config.server.isolation, Isolation::detect());
         }
         for setting in before.changes_that_need_restart(&config) {
             tracing::warn!("server.{setting} has changed in the config file: restart the daemon to apply it");
@@ -189,14 +193,6 @@ impl Reloader {
             error_count,
         }));
     }
-}
-
-/// Checks the changed settings that depend on the kernel or on a cluster.
-async fn check(config: &mut Config, before: &Config) -> Result<(), String> {
-    if config.server.isolation != before.server.isolation {
-        super::isolation::check(config.server.isolation).map_err(|error| error.to_string())?;
-    }
-    kube_jobs::check(config, Some(before)).await.map_err(|error| error.to_string())
 }
 
 async fn touched(files: &ConfigFiles) {

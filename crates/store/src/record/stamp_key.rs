@@ -1,4 +1,4 @@
-//! The key of the digests of plans' settings.
+//! The key of the digests of plans' settings, and of the config file's.
 
 use lifecycle::id;
 use serde::{Deserialize, Serialize};

@@ -1,8 +1,10 @@
 //! Progress records.
 
+use jiff::Timestamp;
+
 use super::{Change, Records, Store};
 use crate::consent_inputs::Lapses;
-use crate::record::{Tracked, TrackedWrite};
+use crate::record::{AuditEvent, Tracked, TrackedWrite};
 use crate::writer::Tx;
 use crate::{Error, Extent, sql};
 
@@ -30,6 +32,24 @@ impl Store {
                     }
                     None => tx.invalidate_nothing(),
                 }
+                write(tx, &writes).await
+            })
+        })
+        .await
+    }
+
+    /// Does [`Self::track`] and [`Self::record_config_audit`] in one transaction.
+    pub async fn track_with_config_audit(
+        &self,
+        writes: Vec<TrackedWrite>,
+        events: Vec<AuditEvent>,
+        baseline: String,
+    ) -> Result<(), Error> {
+        self.write(Lapses::AsFound, move |tx| {
+            Box::pin(async move {
+                tx.invalidate_nothing();
+                sql::audit::insert(tx.sql(), events, Timestamp::now()).await?;
+                sql::audit::set_baseline(tx.sql(), &baseline).await?;
                 write(tx, &writes).await
             })
         })

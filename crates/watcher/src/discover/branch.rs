@@ -138,9 +138,10 @@ async fn adopt(
         }
     }
     let changed = resolution.changed.iter().map(|one| (label.clone(), one.clone())).collect();
+    let cause = [("commit".to_owned(), now.tip.sha.as_str().into())].into();
     let omitted = match context
         .settings()
-        .change_derived(DerivedChange { changed, progress, ..DerivedChange::default() })
+        .change_derived(DerivedChange { changed, cause, progress, ..DerivedChange::default() })
         .await
     {
         Ok(omitted) => omitted,

@@ -265,9 +265,11 @@ impl<'a> Proposer<'a> {
             .filter(|one| !config.workspaces.contains_key(&one.name))
             .map(|one| (label.clone(), one.clone()))
             .collect();
+        let author = self.candidate.provenance.map(|origin| origin.author);
+        let cause = [("pull-request-author".to_owned(), author.into())].into();
         let omitted = match context
             .settings()
-            .change_derived(DerivedChange { changed, ..DerivedChange::default() })
+            .change_derived(DerivedChange { changed, cause, ..DerivedChange::default() })
             .await
         {
             Ok(omitted) => omitted.names,

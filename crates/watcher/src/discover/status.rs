@@ -72,7 +72,7 @@ impl Watcher {
         all
     }
 
-    /// Expands a configuration as if it were loaded. Also returns the labels of the blocks whose repositories are not fetched yet.
+    /// Predicts what discovery makes of an expanded configuration once it is loaded. Also returns the labels of the blocks whose repositories are not fetched yet.
     pub fn preview_discovery<'a>(
         &'a self,
         config: &'a Config,
@@ -81,7 +81,6 @@ impl Watcher {
             let (context, registry) = (&self.context, self.context.repositories().registry().await?);
             let (mut derived, mut trees, mut unknown) =
                 (Derived::clone(&context.settings().derived()), Trees::default(), Vec::new());
-            let config = &config.expand(&derived).config;
             for (label, block) in &config.discover {
                 let is_its = |repository: &&Repository| matches!(&block.template.source, Some(Source::Git(git)) if git.url == repository.remote.url);
                 let repository = registry.repositories.values().find(is_its);

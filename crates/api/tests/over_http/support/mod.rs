@@ -121,7 +121,7 @@ pub struct Server {
 fn config(folder: &Path) -> Config {
     std::fs::create_dir_all(folder.join("policies")).unwrap();
     std::fs::create_dir_all(folder.join("infra")).unwrap();
-    let users = ["owner", "operator", "planner", "reader", "admin", "stranger"];
+    let users = ["owner", "operator", "planner", "reader", "admin", "stranger", "auditor"];
     let users: String = users
         .iter()
         .map(|user| {
@@ -144,6 +144,10 @@ team "writers" {{ members = ["operator"] }}
 team "planners" {{ members = ["planner"] }}
 team "readers" {{ members = ["reader"] }}
 team "admins" {{ members = ["admin"] }}
+team "auditors" {{
+  members = ["auditor"]
+  auditor = true
+}}
 policy_set "baseline" {{
   path       = "./policies"
   workspaces = ["guarded"]
@@ -211,6 +215,14 @@ impl Seeding {
         let names = config.workspaces.keys().map(|name| (name.clone(), Default::default()));
         store.sync_workspaces(names.collect(), Timestamp::now()).await.unwrap();
         Self { folder, store, config }
+    }
+
+    /// Begins with another config file, whose `data_dir` is `data`.
+    pub async fn with_config(text: &str) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let loaded = Config::parse(text, &folder.path().join("signalbox.hcl"), &SystemHost);
+        let config = Arc::new(loaded.unwrap_or_else(|diagnostics| panic!("{diagnostics}")).config);
+        Self { store: Store::open(&config.server.data_dir).await.unwrap(), folder, config }
     }
 
     /// Continues from a copy of the data that [`Server::snapshot`] has saved.
@@ -282,29 +294,44 @@ impl Seeding {
     pub async fn start_engine(self, public_url: &str) -> Server {
         let Self { folder, store, config } = self;
         let executor = Arc::new(HangingExecutor::default());
-        let parts = Parts {
-            store: store.clone(),
-            executor: executor.clone(),
-            config,
-            program: "/bin/false".into(),
-            hidden: Vec::new(),
-            host: HostEnvironment {
-                variables: Default::default(),
-                path: std::env::var("PATH").unwrap(),
-                home: folder.path().display().to_string(),
-                toolchain: None,
-            },
-            public_url: Url::parse(public_url).unwrap(),
-            clock: jiff::Timestamp::now,
-            sweeps: false,
-            connector: Arc::new(engine::repositories::NetworkConnector),
-            listening_since: jiff::Timestamp::UNIX_EPOCH,
-        };
-        let (engine, _) = Engine::start(parts).await.unwrap();
         let shutdown = CancellationToken::new();
-        let router = api::router(ApiState::new(engine.clone(), shutdown.clone()).unwrap());
+        let (engine, router) = launch(&store, &executor, config, public_url, &shutdown).await;
         Server { engine, executor, store, router, shutdown, _folder: folder }
     }
+}
+
+async fn launch(
+    store: &Store,
+    executor: &Arc<HangingExecutor>,
+    config: Arc<Config>,
+    public_url: &str,
+    shutdown: &CancellationToken,
+) -> (Engine, Router) {
+    let home = config.file.parent().unwrap().display().to_string();
+    let parts = Parts {
+        store: store.clone(),
+        executor: executor.clone(),
+        config,
+        program: "/bin/false".into(),
+        hidden: Vec::new(),
+        host: HostEnvironment {
+            variables: Default::default(),
+            path: std::env::var("PATH").unwrap(),
+            home,
+            toolchain: None,
+        },
+        public_url: Url::parse(public_url).unwrap(),
+        clock: jiff::Timestamp::now,
+        sweeps: false,
+        connector: Arc::new(engine::repositories::NetworkConnector),
+        listening_since: jiff::Timestamp::UNIX_EPOCH,
+    };
+    let (engine, _) = Engine::start(parts).await.unwrap();
+    let router = api::router(
+        ApiState::new(engine.clone(), shutdown.clone(), |_, _, _| Box::pin(async { Ok(Vec::new()) }))
+            .unwrap(),
+    );
+    (engine, router)
 }
 
 /// A plan that adds two resources and destroys one.
@@ -363,6 +390,13 @@ impl Drop for Server {
 }
 
 impl Server {
+    /// Stops the engine, and starts another on the same store, without a watcher.
+    pub async fn restart(&mut self, config: Config) {
+        engine::WatcherPort::new(&self.engine).root().stop_and_wait(None, None).await.unwrap();
+        (self.engine, self.router) =
+            launch(&self.store, &self.executor, Arc::new(config), PUBLIC_URL, &self.shutdown).await;
+    }
+
     /// Sends a request and buffers the response.
     pub async fn send(&self, request: Request<Body>) -> TestResponse {
         let response = self.router.clone().oneshot(request).await.unwrap();

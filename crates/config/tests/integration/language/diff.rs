@@ -1,6 +1,6 @@
 //! Diffs between configurations.
 
-use config::diff::{Action, Checksums, Snapshot};
+use config::diff::{Action, Checksums, group_alike};
 
 use super::valid;
 
@@ -8,7 +8,6 @@ fn changes(old: &str, new: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let (old, new) = (valid(old), valid(new));
     let changes = old.changes(&new);
-    assert_eq!(old.changes_to(Snapshot::of(&new)), changes);
     for block in changes {
         if block.action != Action::Change {
             lines.push(format!("{:?} {}", block.action, block.address));
@@ -77,7 +76,7 @@ workspace "w" {
     let mut expected = vec!["Change vcs.github token - -".to_owned()];
     expected.extend(settings.map(|name| format!("Change workspace.w-a {name} - -")));
     assert_eq!(changes(&old, &new), expected);
-    assert!(!format!("{:?}", Snapshot::of(&valid(&old)).0).contains("hunter"));
+    assert!(!Checksums::of(&valid(&old), Some("key")).0.contains("hunter"));
 }
 
 #[test]
@@ -94,26 +93,39 @@ fn diff_detects_subtle_changes() {
     }
 }
 
+/// The settings that differ between stored checksums and a configuration.
+fn changes_since(stored: &Checksums, text: &str, key: Option<&str>) -> Vec<String> {
+    let config = valid(text);
+    let changes = stored.changes(&Checksums::of(&config, key), &config).unwrap();
+    changes.into_iter().flat_map(|block| block.settings).map(|setting| setting.name).collect()
+}
+
 #[test]
-fn checksums_are_stable_and_omit_secrets() {
-    let checksums = |auto_apply: bool, password: &str| {
-        Checksums::of(&valid(&format!(
+fn checksums_notice_a_new_secret_only_with_their_key() {
+    let text = |auto_apply: bool, password: &str| {
+        format!(
             "workspace \"a\" {{\nauto_apply = {auto_apply}\nsensitive_variables = {{ v = \"{password}\" }}\n}}"
-        )))
+        )
     };
-    let stored: serde_json::Value = serde_json::from_str(&checksums(true, "hunter2-old").0).unwrap();
+    let config = valid(&text(true, "old"));
+    let keyless: serde_json::Value = serde_json::from_str(&Checksums::of(&config, None).0).unwrap();
     // The first eight bytes of the SHA-256 of `true`.
     let expected = serde_json::json!({"auto_apply": "b5bea41b6c623f7c", "sensitive_variables.v": ""});
-    assert_eq!(stored["workspace.a"], expected);
+    assert_eq!(keyless["workspace.a"], expected);
 
-    // Stored text may have another order and spacing.
-    let stored = Checksums(serde_json::to_string_pretty(&stored).unwrap());
-    assert_eq!(stored.changes(&checksums(true, "hunter2-new")).unwrap(), []);
-    let changes = stored.changes(&checksums(false, "hunter2-old")).unwrap();
-    let settings =
-        changes.iter().flat_map(|block| block.settings.iter().map(|one| (&*block.address, &*one.name)));
-    assert_eq!(Vec::from_iter(settings), [("workspace.a", "auto_apply")]);
-    assert!(Checksums("{".to_owned()).changes(&stored).is_err());
+    let stored = Checksums::of(&config, Some("key"));
+    assert_eq!(changes_since(&stored, &text(true, "new"), Some("key")), ["sensitive_variables.v"]);
+    assert_eq!(changes_since(&stored, &text(false, "old"), Some("replaced")), ["auto_apply"]);
+    assert!(Checksums::need_key(&config) && !Checksums::need_key(&valid("workspace \"a\" {}")));
+    assert!(Checksums("{".to_owned()).changes(&stored, &config).is_err());
+}
+
+#[test]
+fn many_alike_form_a_group_at_the_place_of_the_first() {
+    let groups = group_alike(Vec::from_iter(0..30), |number| (*number > 0).then_some(number % 10 == 0));
+
+    let sizes = Vec::from_iter(groups.iter().map(|group| (group[0], group.len())));
+    assert_eq!(sizes, [(0, 1), (1, 27), (10, 1), (20, 1)]);
 }
 
 #[test]
@@ -124,5 +136,5 @@ fn diff_ignores_moved_blocks() {
     let new = valid(&format!("{workspace}\n\n{defaults}"));
     assert_eq!(old, new);
     assert!(old.changes(&new).is_empty());
-    assert_eq!(Checksums::of(&old).0, Checksums::of(&new).0);
+    assert_eq!(Checksums::of(&old, Some("key")).0, Checksums::of(&new, Some("key")).0);
 }

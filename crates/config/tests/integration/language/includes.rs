@@ -204,16 +204,18 @@ fn candidate_resolves_against_installed_config() {
     let copy = Files::new(main, &[("d/a.hcl", workspace)]);
     let (candidate, file) = (copy.path().join("new.hcl"), installed.path().join("signalbox.hcl"));
     std::fs::rename(copy.path().join("signalbox.hcl"), &candidate).unwrap();
-    let config = Config::load_candidate(&candidate, &file, &SystemHost).unwrap().config;
+    let sent = serde_json::to_value(Config::read_candidate(&candidate, &file, &SystemHost).unwrap()).unwrap();
+    let received: config::Candidate = serde_json::from_value(sent).unwrap();
+    let config = received.load(&file, &SystemHost).unwrap().config;
     assert_eq!(
         config.workspaces.values().collect::<Vec<_>>(),
         [&installed.load().unwrap().config.workspaces["w"]]
     );
 
     copy.write("d/c.hcl", "oops");
-    let found = Config::load_candidate(&candidate, &file, &SystemHost).unwrap_err();
+    let found = Config::read_candidate(&candidate, &file, &SystemHost).err().unwrap();
     assert_eq!(Path::new(&found.iter().last().unwrap().file), copy.path().join("d/c.hcl"));
-    assert!(Config::load_candidate(&copy.path().join("missing.hcl"), &file, &SystemHost).is_err());
+    assert!(Config::read_candidate(&copy.path().join("missing.hcl"), &file, &SystemHost).is_err());
 }
 
 #[test]

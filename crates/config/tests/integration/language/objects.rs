@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use config::diff::Snapshot;
+use config::diff::Checksums;
 use lifecycle::TaskStage;
 
 use super::{parse, valid};
@@ -78,7 +78,7 @@ fn diff_hides_object_secrets() {
         names,
         ["notification.hook.token", "notification.hook.url", "url", "sensitive_variables.password"]
     );
-    assert!(!format!("{changes:?} {old:?} {:?}", Snapshot::of(&old).0).contains("hunter"));
+    assert!(!format!("{changes:?} {old:?} {:?}", Checksums::of(&old, Some("key")).0).contains("hunter"));
     assert!(old.secret_files.contains(Path::new("/etc/signalbox/secret")));
 }
 
