@@ -33,7 +33,9 @@ async fn file_settings_and_audit_facts_are_shown() {
     let blocks = "hook \"lint\" {\n when = \"before_plan\"\n command = \"lint hunter2\"\n}\nschedule \"nightly\" {\n cron = \"0 3 29 2 *\"\n}";
     let world = Setup::new().workspace_with("net", terraform::SIMPLE, |net| net.with(blocks)).start();
     assert!(
-        ok(&world, "team-access list net").lines().any(|row| row.split_whitespace().eq(["planners", "plan"]))
+        ok(&world, "team-access list net")
+            .lines()
+            .any(|row| row.split_whitespace().take(2).eq(["planners", "plan"]))
     );
     let page = Visitor::sign_in(&world, "reader").await.get(&format!("{NET}/settings")).await.1;
     for text in [page, piped(&world, "reader", "workspace show net", "").1] {

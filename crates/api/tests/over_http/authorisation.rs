@@ -17,7 +17,7 @@ use fixture::Fixtures;
 use lifecycle::access::Action;
 use lifecycle::access::ProjectPermissionSet;
 use lifecycle::{OrganizationPermissionSet, State, WorkspacePermissionSet};
-use secrets::{HIDDEN, RUN};
+use secrets::{BOT, HIDDEN, RUN};
 use serde_json::{Value, json};
 use tower::ServiceExt as _;
 use world::{Exchange, World};
@@ -26,7 +26,7 @@ use world::{Exchange, World};
 type Caller = (&'static str, &'static str, Option<WorkspacePermissionSet>);
 
 const OWNER: Caller = ("owner", "owner", Some(WorkspacePermissionSet::OWNER));
-const CALLERS: [Caller; 9] = [
+const CALLERS: [Caller; 12] = [
     ("", "none", None),
     ("nobody", "wrong", None),
     ("stranger", "strngr", Some(WorkspacePermissionSet::NONE)),
@@ -34,6 +34,10 @@ const CALLERS: [Caller; 9] = [
     ("planner", "plan", Some(WorkspacePermissionSet::PLAN)),
     ("operator", "write", Some(WorkspacePermissionSet::WRITE)),
     ("admin", "admin", Some(WorkspacePermissionSet::ADMIN)),
+    // These have their access through the block of the workspace's project.
+    ("viewer", "p-read", Some(WorkspacePermissionSet::VIEW)),
+    ("lead", "p-admn", Some(WorkspacePermissionSet::ADMIN)),
+    (BOT, "bot", Some(WorkspacePermissionSet::READ_RUNS)),
     OWNER,
     (RUN, "run", Some(RUN_TOKEN_PERMISSIONS)),
 ];
@@ -52,8 +56,9 @@ fn in_organization(permissions: WorkspacePermissionSet) -> OrganizationPermissio
     }
 }
 
+/// The operations name the default project, which every member may read.
 fn in_project(permissions: WorkspacePermissionSet) -> ProjectPermissionSet {
-    in_organization(permissions).in_projects()
+    in_organization(permissions).in_projects() | ProjectPermissionSet::READ
 }
 
 /// Returns the acceptable statuses for a caller with these permissions.
@@ -137,6 +142,7 @@ fn waits_for_watcher(operation: &Operation, (user, _, permissions): Caller) -> b
     ["{provider}/versions", "/vcs/sync"].iter().any(|end| operation.path.ends_with(end))
         && permissions.is_some()
         && (user != RUN || is_for_runs(operation))
+        && (user != BOT || operation.method.is_safe())
 }
 
 fn is_progress_of_watcher(row: &str) -> bool {
@@ -203,6 +209,15 @@ fn check_status(operation: &Operation, (user, _, permissions): Caller, exchange:
     {
         assert_eq!(status, StatusCode::NOT_FOUND, "{name}");
         assert!(words.starts_with("the token of a run reads states"), "{name}: {words}");
+        return;
+    }
+    if user == BOT
+        && !operation.method.is_safe()
+        && operation.permission.requires_token()
+        && operation.permission != Permission::Agent
+    {
+        assert_eq!(status, StatusCode::NOT_FOUND, "{name}");
+        assert!(words.starts_with("the token of a bot only reads"), "{name}: {words}");
         return;
     }
     // Only those who may read the workspace learn that it has no result.
@@ -328,11 +343,13 @@ async fn audited_operations_fail_without_audit_entry() {
 
 #[tokio::test]
 async fn matrix_permissions_match_callers() {
-    let server = Seeding::begin().await.start().await;
+    let World { server, .. } = World::new(Fixtures::default().get(State::Applied).await).await;
     let network = server.engine.store().workspace_by_name("network").await.unwrap().unwrap();
     for (user, _, permissions) in CALLERS {
         let Some(permissions) = permissions.filter(|_| user != RUN) else { continue };
-        assert_eq!(server.engine.access(authz::Principal::User(user), &network), permissions, "{user}");
+        let digest = config::TokenDigest::of(&crate::support::token(user));
+        let name = server.engine.authenticate(&digest, jiff::Timestamp::now()).unwrap();
+        assert_eq!(server.engine.access(authz::Principal::parse(&name), &network), permissions, "{user}");
     }
 }
 

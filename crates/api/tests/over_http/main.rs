@@ -13,6 +13,7 @@ mod logs;
 mod openapi;
 mod organizations;
 mod policy_sets;
+mod projects;
 mod ranges;
 mod relationships;
 mod requests;

@@ -35,6 +35,8 @@ pub enum Control {
     SetRule(Option<Rule>),
     /// Sets the rule's `forge_reviews`.
     TakeReviews(bool),
+    /// Puts the workspaces in a project, by which the rule and later freezes select them.
+    SelectByProject,
     /// Removes a person from the team, or adds them again.
     Transfer(Person),
     StartFreeze,
@@ -60,6 +62,7 @@ impl World {
             Control::Start(person, workspace) => self.queue_as(person, workspace, Default::default())?,
             Control::SetRule(rule) => self.reload(|settings| settings.controls.rule = rule),
             Control::TakeReviews(is_on) => self.reload(|settings| settings.controls.takes_reviews = is_on),
+            Control::SelectByProject => self.reload(|settings| settings.controls.is_by_project = true),
             Control::Transfer(person) => self.reload(|settings| {
                 // With fewer than two members who may apply, the config file would be refused.
                 let others = &mut settings.controls.outside_team;
@@ -68,11 +71,12 @@ impl World {
                 }
             }),
             Control::StartFreeze => {
-                let freeze = Freeze {
-                    reason: "incident".to_owned(),
-                    workspaces: vec!["*".to_owned()],
-                    ..Freeze::default()
-                };
+                let mut freeze = Freeze { reason: "incident".to_owned(), ..Freeze::default() };
+                if self.outside.lock().settings.controls.is_by_project {
+                    freeze.projects.push("shop".to_owned());
+                } else {
+                    freeze.workspaces.push("*".to_owned());
+                }
                 let started = self.call_engine(async |engine| engine.start_freeze(freeze).await).ok()?;
                 self.outside.lock().settings.controls.started.insert(started.name);
                 self.oracle.count("freezes");

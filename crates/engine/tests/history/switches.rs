@@ -99,9 +99,10 @@ impl Action {
             Git(Change::Open(..) | Change::OpenLayout(..)) => Switch::PullRequests,
             Schedule(..) | ScheduleAll(_) => Switch::Schedules,
             Drift(_) | User(_, Operation::CheckDrift) => Switch::Drift,
-            Control(self::Control::SetRule(_) | self::Control::TakeReviews(_)) | ForgeReview(..) => {
-                Switch::Rules
-            }
+            Control(
+                self::Control::SetRule(_) | self::Control::TakeReviews(_) | self::Control::SelectByProject,
+            )
+            | ForgeReview(..) => Switch::Rules,
             Control(self::Control::StartFreeze | self::Control::AddFreeze) => Switch::Freezes,
             Config(_, Edit::Pool) => Switch::Agents,
             Configure(..) | Config(..) | RotateSecret | EditPolicy => Switch::ConfigEdits,

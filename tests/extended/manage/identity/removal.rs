@@ -11,8 +11,8 @@ use crate::support::{World, terraform};
 async fn destroy(world: &World) {
     let run = world.queue_as("owner", "app", NewRun { is_destroy: true, ..NewRun::default() }).await;
     world.reaches(&run, "Needs Confirmation").await;
-    assert!(world.client("operator").workspace("app").await.is_err(), "expired access stays expired");
-    ok(world, &format!("run confirm {}", run.id));
+    let (status, ..) = piped(world, "operator", &format!("run confirm {}", run.id), "");
+    assert_eq!(status, 0, "a team keeps its access until the destroy");
     world.reaches(&run, "Applied").await;
     settled(world).await;
 }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use axum::http::Method;
 use jiff::Timestamp;
-use lifecycle::id::{ConfigurationVersionId, OrganizationId, StateVersionId};
+use lifecycle::id::{ConfigurationVersionId, OrganizationId, StateVersionId, WorkspaceId};
 use lifecycle::{AccessLevel, PolicyOutcome, Stage, State};
 use serde_json::{Value, json};
 use store::{
@@ -16,9 +16,12 @@ use store::{
 use tempfile::TempDir;
 
 use super::secrets::{
-    self, COMMENT, CREDENTIAL, HIDDEN, HIDDEN_FREEZE, OWNERS, READERS_OF_NETWORK, SHARED_FREEZE, Secret,
+    self, BOT, COMMENT, CREDENTIAL, HIDDEN, HIDDEN_FREEZE, HIDDEN_PROJECT, OWNERS, PROJECT_FREEZE,
+    READERS_OF_NETWORK, SHARED_FREEZE, Secret,
 };
-use crate::support::{PUBLIC_URL, Seed, Seeding, Server, create_workspace, plan_with_changes, request};
+use crate::support::{
+    PUBLIC_URL, Seed, Seeding, Server, create_workspace, plan_with_changes, request, token, user_block,
+};
 
 pub(super) const SSH_KEY: &str =
     "-----BEGIN OPENSSH PRIVATE KEY-----\nWriteOnlyCredential\n-----END OPENSSH PRIVATE KEY-----";
@@ -52,7 +55,7 @@ pub(super) struct Fixture {
 
 impl Fixture {
     async fn new(state: State) -> Self {
-        let seeding = Seeding::begin().await;
+        let seeding = Seeding::begin().await.with(&projects());
         let (store, now) = (seeding.store.clone(), Timestamp::now());
         let workspace = seeding.workspace("network").await;
         let blob = store.blobs().put_bytes(r#"{"terraform_version":"1.11.4"}"#).await.unwrap();
@@ -272,6 +275,7 @@ impl Fixture {
             ("filter[organization][name]", "acme".to_owned()),
             ("filter[workspace][name]", "network".to_owned()),
         ]);
+        join_project(&server, workspace).await;
         let mut secrets = secrets::constants();
         secrets.extend([
             (hide_workspace(&server, &names).await, OWNERS),
@@ -280,6 +284,38 @@ impl Fixture {
         ]);
         Self { data: server.snapshot().await, run, names, secrets }
     }
+}
+
+/// The blocks that give `lead` and `viewer` their access.
+pub(super) fn projects() -> String {
+    let users = user_block("lead") + &user_block("viewer");
+    format!(
+        r#"{users}
+team "leads" {{ members = ["lead"] }}
+team "viewers" {{ members = ["viewer"] }}
+project "payments" {{ access = {{ leads = "admin", viewers = "read" }} }}
+project "{HIDDEN_PROJECT}" {{}}
+"#
+    )
+}
+
+/// Moves the workspace to `payments`, gives that project a bot, and freezes the other one.
+async fn join_project(server: &Server, workspace: WorkspaceId) {
+    let found = server.get("owner", "/api/v2/organizations/acme/projects?q=payments").await.ok(200);
+    let project = found["data"][0]["id"].as_str().unwrap();
+    let moved = json!({ "data": [{ "type": "workspaces", "id": workspace }] }).to_string();
+    server
+        .post("owner", &format!("/api/v2/projects/{project}/relationships/workspaces"), moved)
+        .await
+        .ok(204);
+    let freeze = json!({ "projects": [HIDDEN_PROJECT], "reason": PROJECT_FREEZE }).to_string();
+    server.post("owner", "/api/signalbox/v1/freezes", freeze).await.ok(200);
+    let bot = json!({ "name": "triage", "projects": ["payments"] }).to_string();
+    let made = server.post("lead", "/api/signalbox/v1/organizations/acme/bot-tokens", bot).await.ok(200);
+    let id = made["status"]["id"].as_str().unwrap();
+    // A caller's token follows from its name.
+    let digest = store::Digest::of(token(BOT).as_bytes());
+    server.sql(&format!("UPDATE tokens SET digest = '{digest}' WHERE id = '{id}'")).await;
 }
 
 /// Adds a workspace that only owners may read, and refers to it from records that others may read. Returns its ID.

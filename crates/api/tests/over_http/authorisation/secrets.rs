@@ -3,6 +3,13 @@
 /// The caller that authenticates with a run token.
 pub(super) const RUN: &str = "run";
 
+/// The caller that authenticates with a bot's token, which `lead` has made for the project of `network`.
+pub(super) const BOT: &str = "bot";
+
+/// A project of the config file that no caller has access to.
+pub(super) const HIDDEN_PROJECT: &str = "hidden-treasury";
+/// The reason of a freeze of that project.
+pub(super) const PROJECT_FREEZE: &str = "counting-the-gold";
 /// A workspace that no team has access to.
 pub(super) const HIDDEN: &str = "hidden-ledger";
 /// The reason of a freeze of that workspace.
@@ -14,11 +21,14 @@ pub(super) const COMMENT: &str = "remark-on-the-run";
 /// Part of every credential that the API is given.
 pub(super) const CREDENTIAL: &str = "WriteOnlyCredential";
 
+const READERS_OF_VARIABLES: &[&str] = &["viewer", "lead", "reader", "planner", "operator", "admin", "owner"];
+const READERS_OF_STATE: &[&str] = &["viewer", "lead", "reader", "planner", "operator", "admin", "owner", RUN];
 const NO_ONE: &[&str] = &[];
 pub(super) const OWNERS: &[&str] = &["owner"];
 const READERS_OF_GUARDED: &[&str] = &["operator", "owner"];
-const USERS_OF_NETWORK: &[&str] = &["reader", "planner", "operator", "admin", "owner"];
-pub(super) const READERS_OF_NETWORK: &[&str] = &["reader", "planner", "operator", "admin", "owner", RUN];
+const USERS_OF_NETWORK: &[&str] = &["viewer", "lead", BOT, "reader", "planner", "operator", "admin", "owner"];
+pub(super) const READERS_OF_NETWORK: &[&str] =
+    &["viewer", "lead", BOT, "reader", "planner", "operator", "admin", "owner", RUN];
 
 /// A text, and the callers who may learn it.
 pub(super) type Secret = (String, &'static [&'static str]);
@@ -32,15 +42,18 @@ pub(super) fn constants() -> Vec<Secret> {
         (CREDENTIAL, NO_ONE),
         (HIDDEN, OWNERS),
         (HIDDEN_FREEZE, OWNERS),
+        (HIDDEN_PROJECT, OWNERS),
+        (PROJECT_FREEZE, OWNERS),
+        ("payments", USERS_OF_NETWORK),
         (SHARED_FREEZE, READERS_OF_GUARDED),
         // The workspaces of a policy set in the config file.
         ("[\"guarded\"]", READERS_OF_GUARDED),
         (COMMENT, USERS_OF_NETWORK),
-        ("\"zones\"", USERS_OF_NETWORK),
+        ("\"zones\"", READERS_OF_VARIABLES),
         ("\"network\"", READERS_OF_NETWORK),
         ("git.example/infra", READERS_OF_NETWORK),
         // An output of its state.
-        ("10.0.0.1", READERS_OF_NETWORK),
+        ("10.0.0.1", READERS_OF_STATE),
     ];
     all.map(|(text, callers)| (text.to_owned(), callers)).into()
 }

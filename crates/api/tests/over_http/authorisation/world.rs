@@ -14,7 +14,7 @@ use tokio::sync::{Mutex, OnceCell};
 use tower::ServiceExt as _;
 
 use super::database::{Database, Rows};
-use super::fixture::{Fixture, SSH_KEY, STATE, empty_archive, oauth_client};
+use super::fixture::{Fixture, SSH_KEY, STATE, empty_archive, oauth_client, projects};
 use super::secrets::RUN;
 use crate::support::{PUBLIC_URL, Seeding, Server, new_run, request};
 
@@ -41,7 +41,8 @@ pub(super) struct Exchange {
 impl World {
     pub(super) async fn new(fixture: Rc<Fixture>) -> Self {
         // The watcher writes on its own, which would look like the effect of a request.
-        let server = Seeding::from_snapshot(&fixture.data).await.start_engine(PUBLIC_URL).await;
+        let server =
+            Seeding::from_snapshot(&fixture.data).await.with(&projects()).start_engine(PUBLIC_URL).await;
         let database = Mutex::new(Database::open(&server.database()).await);
         Self { server, fixture, bodies: AtomicU32::new(0), run_token: OnceCell::new(), database }
     }
@@ -148,6 +149,9 @@ impl World {
             }
             path if path.ends_with("/edit-state") => {
                 json!({ "command": "untaint", "address": "t.a" }).to_string()
+            }
+            path if path.ends_with("/bot-tokens") => {
+                json!({ "name": new, "projects": ["Default Project"] }).to_string()
             }
             path if path.ends_with("/freezes") => json!({ "workspaces": ["*"], "reason": new }).to_string(),
             path if path.contains("/freezes/") => json!({ "name": new }).to_string(),

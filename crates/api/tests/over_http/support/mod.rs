@@ -112,25 +112,17 @@ pub struct Server {
     pub executor: Arc<HangingExecutor>,
     pub router: Router,
     pub shutdown: CancellationToken,
-    _folder: TempDir,
+    folder: TempDir,
 }
 
 /// Builds the test config. On `network`, `reader`, `planner`, `operator` and `admin` have read, plan, write and admin
 /// access. `owner` owns the organization, and `stranger` has no workspace access. `guarded` has policies, and `uploads`
 /// has no source.
-fn config(folder: &Path) -> Config {
+fn config(folder: &Path, more: &str) -> Config {
     std::fs::create_dir_all(folder.join("policies")).unwrap();
     std::fs::create_dir_all(folder.join("infra")).unwrap();
     let users = ["owner", "operator", "planner", "reader", "admin", "stranger", "auditor"];
-    let users: String = users
-        .iter()
-        .map(|user| {
-            let digest = TokenDigest::of(&token(user));
-            format!(
-                "user \"{user}\" {{\n  token_sha256 = \"{digest}\"\n  email = \"{user}@example.com\"\n}}\n"
-            )
-        })
-        .collect();
+    let users = users.map(user_block).concat();
     let text = format!(
         r#"
 server {{
@@ -139,6 +131,7 @@ server {{
 }}
 organization = "acme"
 {users}
+{more}
 team "owners" {{ members = ["owner"] }}
 team "writers" {{ members = ["operator"] }}
 team "planners" {{ members = ["planner"] }}
@@ -181,6 +174,11 @@ workspace "secret" {{
     loaded.unwrap_or_else(|diagnostics| panic!("{diagnostics:?}")).config
 }
 
+pub fn user_block(user: &str) -> String {
+    let digest = TokenDigest::of(&token(user));
+    format!("user \"{user}\" {{\n  token_sha256 = \"{digest}\"\n  email = \"{user}@example.com\"\n}}\n")
+}
+
 pub fn token(user: &str) -> String {
     format!("{user}-token")
 }
@@ -210,7 +208,7 @@ pub struct Seeding {
 impl Seeding {
     pub async fn begin() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let config = Arc::new(config(folder.path()));
+        let config = Arc::new(config(folder.path(), ""));
         let store = Store::open(&config.server.data_dir).await.unwrap();
         let names = config.workspaces.keys().map(|name| (name.clone(), Default::default()));
         store.sync_workspaces(names.collect(), Timestamp::now()).await.unwrap();
@@ -228,9 +226,14 @@ impl Seeding {
     /// Continues from a copy of the data that [`Server::snapshot`] has saved.
     pub async fn from_snapshot(snapshot: &TempDir) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let config = Arc::new(config(folder.path()));
+        let config = Arc::new(config(folder.path(), ""));
         copy(&[snapshot.path().to_owned()], &config.server.data_dir);
         Self { store: Store::open(&config.server.data_dir).await.unwrap(), folder, config }
+    }
+
+    /// Adds blocks to the config file.
+    pub fn with(self, blocks: &str) -> Self {
+        Self { config: Arc::new(config(self.folder.path(), blocks)), ..self }
     }
 
     pub async fn workspace(&self, name: &str) -> WorkspaceId {
@@ -296,7 +299,7 @@ impl Seeding {
         let executor = Arc::new(HangingExecutor::default());
         let shutdown = CancellationToken::new();
         let (engine, router) = launch(&store, &executor, config, public_url, &shutdown).await;
-        Server { engine, executor, store, router, shutdown, _folder: folder }
+        Server { engine, executor, store, router, shutdown, folder }
     }
 }
 
@@ -415,6 +418,11 @@ impl Server {
 
     pub async fn workspace(&self, name: &str) -> WorkspaceId {
         self.engine.store().workspace_by_name(name).await.unwrap().unwrap().id
+    }
+
+    /// Replaces the blocks that [`Seeding::with`] has added.
+    pub async fn reload(&self, blocks: &str) {
+        self.engine.reload(Arc::new(config(self.folder.path(), blocks))).await.unwrap();
     }
 
     pub fn database(&self) -> PathBuf {

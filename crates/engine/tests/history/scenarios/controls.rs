@@ -86,6 +86,26 @@ fn approved_plan_waits_for_the_freeze_and_is_repeated_after_a_day() {
 }
 
 #[test]
+fn a_rule_and_freezes_by_project_bind_its_admins() {
+    for freeze in [StartFreeze, AddFreeze] {
+        with_rule(1, false)
+            .after(&[Control(SelectByProject)])
+            .after(&MERGE)
+            .after(&[approve(Ada), Restart(Daemon)])
+            .expect_applies(0)
+            .after(&[
+                Control(freeze),
+                approve(Bob),
+                Control(Approve(Bob, Route::OverrideFreeze)),
+                Restart(Daemon),
+            ])
+            .expect_applies(0)
+            .after(&[Control(Approve(Owner, Route::OverrideFreeze))])
+            .expect_applies(1);
+    }
+}
+
+#[test]
 fn plan_only_run_between_two_approvals_loses_neither() {
     with_rule(1, false)
         .after(&[Control(StartFreeze), Git(Push(&[(Net, B)]))])

@@ -34,6 +34,8 @@ pub struct Controls {
     pub rule: Option<Rule>,
     /// Whether the rule has `forge_reviews`.
     pub takes_reviews: bool,
+    /// Whether the rule and the freezes select a project, which has every workspace and makes the writers admins.
+    pub is_by_project: bool,
     pub outside_team: BTreeSet<Person>,
     /// The end of the freeze in the config file.
     pub frozen_until: Option<Timestamp>,
@@ -75,15 +77,19 @@ impl Controls {
             };
             text += &format!("user {name:?} {{\nemail = \"{name}@example.com\"\n{link}\n}}\n");
         }
+        let selection = if self.is_by_project { "projects = [\"shop\"]" } else { "workspaces = [\"*\"]" };
+        if self.is_by_project {
+            text += "project \"shop\" { access = { writers = \"admin\" } }\nworkspace_defaults { project = \"shop\" }\n";
+        }
         if let Some(Rule { count, only_deletes }) = self.rule {
             let actions = if only_deletes { "actions = [\"delete\"]" } else { "" };
             let reviews = self.takes_reviews;
             text += &format!(
-                "approval \"rule\" {{\nworkspaces = [\"*\"]\nteams = [\"dba\"]\ncount = {count}\n{actions}\nforge_reviews = {reviews}\n}}\n"
+                "approval \"rule\" {{\n{selection}\nteams = [\"dba\"]\ncount = {count}\n{actions}\nforge_reviews = {reviews}\n}}\n"
             );
         }
         if let Some(until) = self.frozen_until {
-            text += &format!("freeze \"holidays\" {{\nworkspaces = [\"*\"]\nuntil = \"{until}\"\n}}\n");
+            text += &format!("freeze \"holidays\" {{\n{selection}\nuntil = \"{until}\"\n}}\n");
         }
         text
     }
