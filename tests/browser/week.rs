@@ -190,5 +190,9 @@ async fn two_users_need_no_cli() {
         owner.shows("main", text).await;
         looks_at(owner, &phone, page).await;
     }
+    owner.clicks(".top a[href$='/runs']").await;
+    owner.clicks(".tabs a[href$='/applied']").await;
+    owner.shows(".applies", "Overrode ").await;
+    looks_at(owner, &phone, "applied").await;
     assert!(world.state("production").await.unwrap().to_string().contains("shop/app:1.2"));
 }

@@ -20,6 +20,8 @@
 //! [`Client::with_reconnect_timeout`]. Disconnecting a client never affects the run that it follows.
 
 mod access;
+mod applies;
+mod applies_csv;
 mod audit;
 mod changes;
 mod config;
@@ -55,6 +57,7 @@ mod workspace;
 mod workspace_settings;
 mod workspaces;
 
+pub use applies::{AppliesQuery, Evidence};
 pub use audit::AuditFilter;
 pub use changes::{Decision, PlanFingerprint};
 pub use error::{ClientError, Problem, Problems};

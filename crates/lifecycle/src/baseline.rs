@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::branch::AppliedCode;
+use crate::evidence::MergedPullRequest;
 use crate::fingerprints::describe_changes;
 pub use crate::fingerprints::{Fingerprints, Values};
 use crate::flag::{self, Flag};
@@ -65,6 +66,9 @@ pub struct Basis {
     /// The policy sets that have checked the plan. Releases up to format 5 did not record them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy_sets: Option<PolicySets>,
+    /// The pull requests that were merged since the last success, oldest first. Releases up to format 7 did not record them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub pull_requests: Vec<MergedPullRequest>,
     /// For an undo, the other changes that it takes back.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub also_undoes: Vec<String>,

@@ -44,6 +44,7 @@ pub mod consent;
 pub mod controls;
 pub mod doubts;
 mod event;
+pub mod evidence;
 pub mod extra_arguments;
 mod facts;
 mod fingerprints;

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::evidence::AppliedReview;
 use crate::requirement::Requirement;
 
 /// What the forge said about a plan's pull requests when it was last asked.
@@ -137,6 +138,25 @@ impl Review {
     /// The user's name, or else the account's.
     pub fn name(&self) -> &str {
         self.user.as_ref().unwrap_or(&self.login)
+    }
+
+    /// Its form for readers.
+    pub fn described(&self) -> AppliedReview {
+        let verdict = match self.verdict {
+            Verdict::Approved => "approved",
+            Verdict::ChangesRequested => "requested changes",
+            Verdict::Dismissed => "dismissed",
+        };
+        let void_because = match self.worth {
+            Worth::Void(flaw) if self.verdict == Verdict::Approved => Some(flaw.to_string()),
+            _ => None,
+        };
+        AppliedReview {
+            login: self.login.clone(),
+            user: self.user.clone(),
+            verdict: verdict.to_owned(),
+            void_because,
+        }
     }
 
     /// The user whose approval this is under a rule that takes reviews, in a plan without warnings.

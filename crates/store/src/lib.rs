@@ -46,6 +46,7 @@ mod disk_probe;
 #[cfg(doctest)]
 mod does_not_compile;
 mod error;
+mod evidence;
 mod examine;
 mod flagging;
 mod outage;
@@ -105,6 +106,7 @@ pub use record::{
     VariableEdit, VariableSet, VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waived, Waiver,
     Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask, change_id,
 };
+pub use record::{AppliesFilter, AppliesPage};
 pub use record::{
     AuditCursor, AuditEntry, AuditEvent, AuditResource, ConfigNames, InvalidAuditCursor, Module,
     ModuleVersion, Resources, WorkspaceName,

@@ -1,7 +1,7 @@
 //! Message formatting helpers: escaping, quantities, times, URLs without credentials, "did you mean" suggestions, and the words
 //! that masking spares.
 //!
-//! Invariants: every function is infallible, and formatting takes linear time. [`nearest`] skips input that would be
+//! Invariants: formatting is infallible, and takes linear time. [`nearest`] skips input that would be
 //! slow to compare.
 
 mod amount;

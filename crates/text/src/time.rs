@@ -2,7 +2,32 @@
 
 use std::time::Duration;
 
-use jiff::Timestamp;
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
+use jiff::{Span, Timestamp};
+
+/// The start of a period: a time, a UTC date, or an age such as `7d`.
+///
+/// # Errors
+/// The forms that are accepted.
+pub fn period_start(text: &str, now: Timestamp) -> Result<Timestamp, &'static str> {
+    bound(text, now, Some)
+}
+
+/// Like [`period_start`], for the first moment after a period. A date belongs to the period.
+///
+/// # Errors
+/// The forms that are accepted.
+pub fn period_end(text: &str, now: Timestamp) -> Result<Timestamp, &'static str> {
+    bound(text, now, |day| day.tomorrow().ok())
+}
+
+fn bound(text: &str, now: Timestamp, shift: fn(Date) -> Option<Date>) -> Result<Timestamp, &'static str> {
+    let date = || shift(Date::strptime("%F", text).ok()?)?.to_zoned_datetime(TimeZone::UTC).ok();
+    let age = || now.to_zoned_datetime(TimeZone::UTC).checked_sub(text.parse::<Span>().ok()?.abs()).ok();
+    let time = text.parse().ok().or_else(|| Some(date().or_else(age)?.timestamp()));
+    time.ok_or("expected a time such as 2026-03-01T08:00:00Z, a date, or an age such as 7d")
+}
 
 /// Formats a duration: `7s`, `1m05s`, `2h03m`, `3d04h`.
 pub fn took(duration: Duration) -> String {
@@ -47,6 +72,22 @@ pub fn exact_and_ago(at: Timestamp, now: Timestamp) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn period_includes_its_last_day() {
+        let now = "2026-03-10T12:00:00Z".parse().unwrap();
+        for (text, start, end) in [
+            ("2026-12-31", "2026-12-31T00:00:00Z", "2027-01-01T00:00:00Z"),
+            ("2026-03-01T08:00:00+01:00", "2026-03-01T07:00:00Z", "2026-03-01T07:00:00Z"),
+            ("7d", "2026-03-03T12:00:00Z", "2026-03-03T12:00:00Z"),
+        ] {
+            assert_eq!(period_start(text, now), Ok(start.parse().unwrap()));
+            assert_eq!(period_end(text, now), Ok(end.parse().unwrap()));
+        }
+        for text in ["2026-03-01T08:00:00", "2026-02-30", "9999-12-31", "yesterday", "19000y", ""] {
+            assert!(period_end(text, now).is_err(), "{text}");
+        }
+    }
 
     #[test]
     fn durations_have_two_units_at_most() {

@@ -89,14 +89,16 @@ pub(crate) async fn show(
     Path(organization): Path<String>,
     Query(asked): Query<AuditQuery>,
 ) -> Result<Html<String>> {
-    require(user.is_owner, "read the audit log; an owner can")?;
+    require(user.may_audit, "read the audit log; an owner or an auditor can")?;
     let (client, filter) = (&user.client, asked.filter()?);
-    let (found, users) =
-        futures::try_join!(client.audit_sentences(&filter, asked.before.as_deref()), client.users())?;
+    let (found, members) =
+        futures::try_join!(client.audit_sentences(&filter, asked.before.as_deref()), client.members())?;
     // Removed users can be chosen once the page shows one of their entries.
     let actors = found.entries.iter().map(|one| &one.line.entry.actor).chain([&asked.user]);
     let actors = actors.filter(|name| !name.is_empty() && !name.contains(':')).cloned();
-    let users = std::collections::BTreeSet::from_iter(users.into_iter().map(|user| user.name).chain(actors));
+    let users = std::collections::BTreeSet::from_iter(
+        members.items.into_iter().map(|member| member.name).chain(actors),
+    );
     let older =
         found.next.as_deref().map(|next| format!("?{}", query(asked.pairs().chain([("before", next)]))));
     let day = |one: &AuditSentence| one.line.entry.time.to_zoned_datetime(TimeZone::UTC).date();

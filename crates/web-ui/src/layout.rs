@@ -15,6 +15,7 @@ pub(crate) struct Layout {
     /// The signed-in user's name.
     pub(crate) user: String,
     pub(crate) is_owner: bool,
+    pub(crate) may_audit: bool,
     /// The current organization, if any.
     pub(crate) organization: Option<String>,
     /// The active navigation section, such as `workspaces` or `tokens`. Empty for the home page.
@@ -49,7 +50,7 @@ impl Layout {
             ("agents", "Agents"),
             ("people", "Users"),
         ];
-        let shared = shared.into_iter().chain(self.is_owner.then_some(("audit", "Audit log")));
+        let shared = shared.into_iter().chain(self.may_audit.then_some(("audit", "Audit log")));
         [("", daily.into()), ("Organization", shared.collect())]
     }
 
@@ -70,6 +71,7 @@ pub(crate) fn layout_of(user: &CurrentUser, part: &'static str) -> Layout {
     Layout {
         user: user.name.clone(),
         is_owner: user.is_owner,
+        may_audit: user.may_audit,
         organization: None,
         part,
         rejected_reload: user.rejected_reload.clone(),

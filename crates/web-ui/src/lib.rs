@@ -32,6 +32,7 @@
 mod account;
 mod agents;
 mod answers;
+mod applies;
 mod approvals;
 mod assets;
 mod audit;
@@ -130,6 +131,9 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/changes/{change}/undo", get(undo::preview_undo).post(undo::undo))
         .route("/app/{organization}/approvals", get(approvals::show))
         .route("/app/{organization}/runs", get(run_list::show))
+        .route("/app/{organization}/runs/applied", get(applies::show))
+        .route("/app/{organization}/runs/applied.csv", get(applies::csv))
+        .route("/app/{organization}/runs/applied.json", get(applies::json))
         .route("/app/{organization}/runs/{run}", get(run_list::find))
         .route("/app/{organization}/drift", get(drift::of_organization))
         .route("/app/{organization}/drift/{action}", post(drift::submit))

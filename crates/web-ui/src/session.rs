@@ -28,6 +28,8 @@ pub(crate) struct CurrentUser {
     pub(crate) id: String,
     /// Whether the user is an owner of the config file's organization.
     pub(crate) is_owner: bool,
+    /// Whether the user is an owner or an auditor.
+    pub(crate) may_audit: bool,
     /// The last rejected config reload, which only owners can see.
     pub(crate) rejected_reload: Option<RejectedReload>,
     /// The blocks with `discover` that have a problem. Only owners get them.
@@ -106,6 +108,7 @@ impl FromRequestParts<Site> for CurrentUser {
                     outcome: outcome.unwrap_or_default(),
                     client,
                     name,
+                    may_audit: account.attributes.permissions.get("can-read-audit-log") == Some(&true),
                     id: account.id,
                     is_owner,
                     rejected_reload,

@@ -25,6 +25,7 @@
 mod access;
 mod agent;
 mod agent_pool;
+mod applies;
 mod assessment;
 mod audit;
 mod body;
@@ -105,6 +106,7 @@ pub use access::{
 };
 pub use agent::{Agent, AgentAttributes, AgentPoolStatus, AgentStatus};
 pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings};
+pub use applies::AppliesPage;
 pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus};
 pub use audit::{
     AuditEntry, AuditLine, AuditPhrase, AuditPhraseKind, AuditResource, AuditSentence, AuditSentences,
@@ -215,8 +217,8 @@ pub use team::{
 pub use token::{NewToken, Token, TokenAttributes, TokenRelationships};
 pub use user::{Account, AccountAttributes, AccountSettings, TwoFactor, UnlinkedUser, User, UserAttributes};
 pub use variable::{
-    Variable, VariableAttributes, VariableRelationships, VariableSet, VariableSetAttributes,
-    VariableSetRelationships, VariableSetSettings, VariableSettings,
+    Variable, VariableAttributes, VariableExtension, VariableRelationships, VariableSet,
+    VariableSetAttributes, VariableSetRelationships, VariableSetSettings, VariableSettings,
 };
 pub use vcs::{
     CommitSubject, Interruption, PullRequest, PullRequestChanges, PullRequestPlan, PullRequestPlanRequest,

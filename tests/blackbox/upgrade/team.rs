@@ -46,6 +46,8 @@ async fn continues(format: u8, mut kept: Kept) {
     kept.assert_answers(&[]).await;
     assert_no_new_runs(&kept).await;
     assert_access_and_holds(format, &kept).await;
+    let applied = cli(world, &["run", "list", "waiting", "--applied"]);
+    assert!(applied.contains(" waiting ") && applied.contains(" applied "), "{applied}");
 
     let waiting = kept.run("waiting").await.unwrap();
     world.act("ada", &waiting, RunAction::Apply).await.unwrap();

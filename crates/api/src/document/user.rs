@@ -30,7 +30,7 @@ pub(crate) fn invited(address: &str) -> User {
 }
 
 /// Builds the `account/details` resource.
-pub(crate) fn account(name: &str, email: Option<String>) -> Account {
+pub(crate) fn account(name: &str, email: Option<String>, may_audit: bool) -> Account {
     let may_not = ["can-create-organizations", "can-change-email", "can-change-username"];
     let attributes = AccountAttributes {
         username: name.to_owned(),
@@ -41,7 +41,11 @@ pub(crate) fn account(name: &str, email: Option<String>) -> Account {
         v2_only: true,
         unconfirmed_email: None,
         two_factor: TwoFactor { enabled: false, verified: false },
-        permissions: may_not.map(|name| (name.into(), false)).into(),
+        permissions: may_not
+            .map(|name| (name.into(), false))
+            .into_iter()
+            .chain([("can-read-audit-log".into(), may_audit)])
+            .collect(),
     };
     Account::new(id(name), attributes).link("self", format!("/api/v2/users/{}", id(name)))
 }

@@ -3,6 +3,7 @@
 mod addresses;
 mod agent;
 mod agent_pools;
+mod applies;
 mod audit_log;
 pub(crate) mod auto_apply_pauses;
 pub(crate) mod branches;
@@ -138,6 +139,10 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Searches workspaces by resource address, provider, module or engine version.")
             .parameters(&search::PARAMETERS)
             .to(search::search),
+        get("/api/signalbox/v1/organizations/{organization}/applies", Visible)
+            .summary("Lists the applies and state pushes of a period, newest first, even if their runs are deleted.")
+            .parameters(&applies::PARAMETERS)
+            .to(applies::list),
         get("/api/signalbox/v1/workspaces/{workspace}/addresses", Action::ViewState)
             .summary("Lists the addresses of all resources in the current state.")
             .conflicts()

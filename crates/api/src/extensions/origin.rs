@@ -4,8 +4,9 @@ use std::collections::{BTreeSet, HashMap};
 
 use lifecycle::RunCause;
 use lifecycle::access::DAEMON;
+use lifecycle::evidence::AppliedReview;
 use lifecycle::id::RunId;
-use lifecycle::reviews::{Review, Verdict, Worth};
+use lifecycle::reviews::Review;
 use store::{Commit, Predecessor, Run};
 use wire::{Reviewer, RunOrigin};
 
@@ -44,7 +45,6 @@ fn document(run: &Run, fetched: Option<&Commit>, upstream: Option<&str>, engine:
         let proposer = pinned.and_then(|commit| Some(&commit.pull_request()?.author));
         authors = distinct(proposer.or_else(|| fetched?.author.as_ref()));
     }
-    let confirmers = distinct(approvals.confirmations.iter().map(|one| &one.by).chain(&run.confirmed_by));
     RunOrigin {
         cause: cause(run, upstream),
         follows: earlier.map(|run| run.to_string()),
@@ -52,8 +52,8 @@ fn document(run: &Run, fetched: Option<&Commit>, upstream: Option<&str>, engine:
         commit_subject: fetched.and_then(|commit| Some(commit.message.as_ref()?.lines().next()?.to_owned())),
         commit_url: pinned.and_then(|commit| Some(commit.links.as_ref()?.commit_url.clone())),
         authors,
-        is_auto_applied: run.has_launched_apply() && confirmers.is_empty(),
-        approvers: distinct(confirmers.iter().chain(&approvals.reviews.counted)),
+        is_auto_applied: run.is_auto_applied(),
+        approvers: run.approvers(),
         reviewers: approvals.reviews.all.iter().map(reviewer).collect(),
         overridden_by: distinct(approvals.overridden.values().chain(approvals.overridden_rules.values())),
         engine: engine.to_owned(),
@@ -61,21 +61,8 @@ fn document(run: &Run, fetched: Option<&Commit>, upstream: Option<&str>, engine:
 }
 
 fn reviewer(review: &Review) -> Reviewer {
-    let verdict = match review.verdict {
-        Verdict::Approved => "approved",
-        Verdict::ChangesRequested => "requested changes",
-        Verdict::Dismissed => "dismissed",
-    };
-    let void_because = match review.worth {
-        Worth::Void(flaw) if review.verdict == Verdict::Approved => Some(flaw.to_string()),
-        _ => None,
-    };
-    Reviewer {
-        login: review.login.clone(),
-        user: review.user.clone(),
-        verdict: verdict.to_owned(),
-        void_because,
-    }
+    let AppliedReview { login, user, verdict, void_because } = review.described();
+    Reviewer { login, user, verdict, void_because }
 }
 
 fn distinct<'n>(names: impl IntoIterator<Item = &'n String>) -> Vec<String> {

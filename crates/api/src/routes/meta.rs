@@ -99,7 +99,9 @@ async fn account(on: OnAccount, _: AuthorizedRequest) -> Result<One<AccountAttri
 fn account_of(on: &OnAccount) -> Account {
     let name = &on.reader.user.name;
     let known = on.reader.user.authorizer.config.users.get(name);
-    user::account(name, known.and_then(|user| user.email.clone()))
+    let permissions = on.reader.user.permissions(lifecycle::id::OrganizationId::CONFIG_FILE);
+    let may_audit = permissions.contains(lifecycle::OrganizationPermissionSet::AUDIT);
+    user::account(name, known.and_then(|user| user.email.clone()), may_audit)
 }
 
 async fn change_account(

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use clap_complete::engine::ArgValueCompleter;
-use client::{NewRun, PlanOptions, Refresh, RunSearch};
+use client::{AppliesQuery, NewRun, PlanOptions, Refresh, RunSearch};
 
 use super::super::sort::Sort;
 use super::super::{complete, variable};
@@ -49,6 +49,9 @@ pub(crate) enum RunCommand {
         follow: bool,
     },
     /// List runs, newest first
+    ///
+    /// With --applied, lists every apply and state push with its commit, pull requests, people and overrides, even if its run
+    /// or workspace was deleted. For example: `signalbox run list 'prod-*' --applied --since 2026-10-01 --until 2026-12-31 --csv`.
     #[command(alias = "ls")]
     List(ListArgs),
     /// Show a run: its plan, its history, and what you can do next
@@ -247,7 +250,7 @@ pub(crate) struct RetryArgs {
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ListArgs {
-    /// Only runs of this workspace
+    /// Only runs of this workspace; with --applied, names or patterns, separated by commas
     #[arg(value_name = "WORKSPACE", add = ArgValueCompleter::new(complete::workspaces))]
     workspace: Option<String>,
     /// The same
@@ -274,15 +277,45 @@ pub(crate) struct ListArgs {
     /// Only runs whose ID, message, user or commit contains this text
     #[arg(long, value_name = "TEXT")]
     search: Option<String>,
-    /// How many runs to list
-    #[arg(long, short = 'n', value_name = "NUMBER", default_value = "20", value_parser = at_least_one)]
-    pub(crate) limit: NonZeroUsize,
+    /// How many runs to list [default: 20, or all with --applied]
+    #[arg(long, short = 'n', value_name = "NUMBER", value_parser = at_least_one)]
+    limit: Option<NonZeroUsize>,
     /// Reorder the listed runs
     #[arg(long, value_name = "ORDER", value_enum)]
     pub(crate) sort: Option<Sort>,
+    /// List what was applied, for an auditor
+    #[arg(long, conflicts_with_all = ["state", "operation", "user", "commit", "search", "sort"])]
+    pub(crate) applied: bool,
+    /// Only applies from this time on: 2026-10-01T08:00:00Z, a UTC date, or an age such as 90d
+    #[arg(long, value_name = "TIME", requires = "applied", value_parser = period_bound)]
+    since: Option<String>,
+    /// Only applies before this time, or up to the end of this UTC date
+    #[arg(long, value_name = "TIME", requires = "applied", value_parser = period_bound)]
+    until: Option<String>,
+    /// Print the applies as CSV
+    #[arg(long, requires = "applied")]
+    pub(crate) csv: bool,
+}
+
+/// A date stays as it is. An age becomes a time, so that every page has the same period.
+fn period_bound(text: &str) -> Result<String, &'static str> {
+    let time = text::time::period_start(text, jiff::Timestamp::now())?;
+    Ok(if jiff::civil::Date::strptime("%F", text).is_ok() { text.to_owned() } else { time.to_string() })
 }
 
 impl ListArgs {
+    pub(crate) fn limit(&self) -> usize {
+        self.limit.map_or(if self.applied { usize::MAX } else { 20 }, NonZeroUsize::get)
+    }
+
+    pub(crate) fn applies(&self) -> AppliesQuery {
+        AppliesQuery {
+            workspaces: self.workspace().unwrap_or_default().to_owned(),
+            since: self.since.clone().unwrap_or_default(),
+            until: self.until.clone().unwrap_or_default(),
+        }
+    }
+
     pub(crate) fn search(&self) -> RunSearch {
         RunSearch {
             label: String::new(),

@@ -38,7 +38,7 @@ pub(super) async fn run(args: &ListArgs, context: &Context) -> Result<Exit, Fail
     } else {
         output.print(&text(&runs, Timestamp::now(), output.width, output.paint))?;
         if more {
-            let twice = args.limit.get().saturating_mul(2);
+            let twice = args.limit().saturating_mul(2);
             output.note(&format!("there are more: -n {twice} shows some of them"));
         }
     }
@@ -58,7 +58,7 @@ async fn find(args: &ListArgs, context: &Context) -> Result<(Vec<Run>, bool), Fa
     statuses.dedup();
     let filter = RunFilter { workspace_id, statuses, search: args.search() };
     // Page numbers depend on the page size, so it must stay constant.
-    let limit = args.limit.get();
+    let limit = args.limit();
     let size = limit.min(PAGE_SIZE);
     let mut runs = Vec::new();
     let mut next = Some(1);

@@ -1,6 +1,7 @@
 //! `signalbox run …`.
 
 mod act;
+mod applied;
 mod list;
 mod obstacles;
 mod overrides;
@@ -22,6 +23,7 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
         RunCommand::Retry(args) => Box::pin(start::retry(args, context)).await,
         RunCommand::Replan { action, follow } => Box::pin(start::replan(action, follow, context)).await,
         RunCommand::Undo { run, follow } => Box::pin(start::undo(run, follow, context)).await,
+        RunCommand::List(args) if args.applied => applied::list(&args, context).await,
         RunCommand::List(args) => list::run(&args, context).await,
         RunCommand::Show { mut run, view, verbose } => {
             names::resolve_run(&mut run, context).await?;

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use lifecycle::RunCause;
+use lifecycle::evidence::MergedPullRequest;
 use store::{Cause, Run};
 use watcher_rules::PullRequest;
 
@@ -46,6 +47,31 @@ impl<'a> Merges<'a> {
         }
         Ok(Some(Self { repository, commits }))
     }
+}
+
+/// The pull requests that the run's commit has, and the revision `follows` lacks, whatever queued the run.
+pub(crate) async fn since_last_success(
+    context: &Context,
+    run: &Run,
+    follows: Option<&str>,
+) -> Result<Vec<MergedPullRequest>, store::Error> {
+    let applies_code = run.options.undoes.is_none() && !run.options.plan.refresh_only && !run.facts.destroy;
+    let registry = context.repositories.registry().await?;
+    let watched = registry.watch_of(run.workspace).filter(|(repository, _)| repository.forge.is_some());
+    let Some((commit, (repository, _))) = run.options.commit.as_deref().filter(|_| applies_code).zip(watched)
+    else {
+        return Ok(Vec::new());
+    };
+    let commits = match follows.or_else(|| run.revision()?.previous.as_deref()) {
+        Some(earlier) => repository.live.mirror.commits(earlier, &commit.sha).await.unwrap_or_default(),
+        None => HashSet::from_iter(run.pinned_key().map(str::to_owned)),
+    };
+    let records: Vec<PullRequest> = context.store.tracked(&repository.key).await?;
+    let own_plan = |record: &PullRequest| record.plans.get(&run.workspace)?.progress.run();
+    Ok(merged(&records, &commits, run)
+        .into_iter()
+        .map(|record| record.link.merged(own_plan(record)))
+        .collect())
 }
 
 /// The pull requests that these commits merged into the run's workspace, in order.

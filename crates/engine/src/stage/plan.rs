@@ -18,6 +18,7 @@ use super::{
     ancestry, basis, changed_versions, inputs, provenance, stale_states, state_encryption, upgrade_report,
     verify,
 };
+use crate::consent::merges;
 use crate::consent::of_plan::approvals_of;
 use crate::context::Context;
 use crate::logs::{log, secrets};
@@ -127,6 +128,8 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
                 basis.provenance = Box::pin(provenance::of(context, run)).await?;
                 basis.is_new_upload = Box::pin(provenance::is_new_upload(context, run, workspace)).await?;
                 basis.inputs = Box::pin(context.inputs_of(run, workspace)).await?;
+                basis.pull_requests =
+                    Box::pin(merges::since_last_success(context, run, basis.follows.as_deref())).await?;
                 basis.also_undoes = Box::pin(context.also_undone_by(run)).await?;
                 basis.flags = context.store.flags_of(run.workspace).await?;
                 let mut upstream = Box::pin(context.upstream_flags(&[run.workspace])).await?;

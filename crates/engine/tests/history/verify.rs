@@ -3,10 +3,12 @@
 use std::fs;
 use std::path::Path;
 
+use lifecycle::evidence::{Applied, AppliedResult};
+use lifecycle::id::OrganizationId;
 use lifecycle::readiness::{Blocker, Readiness};
 use lifecycle::slots::Pool;
 use lifecycle::{RunCause, Stage, State};
-use store::{JournalEntry, PageRequest, Run};
+use store::{AppliesFilter, JournalEntry, PageRequest, Run, Visibility};
 
 use crate::oracle::facts::{Origin, RunFacts, Verdict, require};
 use crate::oracle::{branches, drift, reports};
@@ -137,6 +139,7 @@ impl World {
         }
         require(self.slots_in_use() == 0, "a slot is in use, although every run waits")?;
         self.check_drift()?;
+        self.check_evidence()?;
         self.check_replies()?;
         if !self.watches_git() {
             return Ok(());
@@ -166,6 +169,31 @@ impl World {
         }
         self.oracle.check_replacements()?;
         reports::check(&self.oracle, outside, &states)
+    }
+
+    /// The record of what was applied, newest first.
+    pub fn evidence(&self) -> Vec<Applied> {
+        let filter = AppliesFilter {
+            organization: OrganizationId::CONFIG_FILE,
+            visible: Visibility::All,
+            workspaces: None,
+            since: None,
+            until: None,
+            before: None,
+        };
+        self.call_engine(async |engine| engine.store().applies(&filter, u32::MAX).await.unwrap().applies)
+    }
+
+    /// Exactly the runs whose apply was launched are recorded, with their result.
+    fn check_evidence(&self) -> Verdict {
+        let ids = Vec::from_iter(self.oracle.seen.iter().map(|run| run.id));
+        let runs = self.call_engine(async |engine| engine.store().runs_with(&ids).await.unwrap());
+        let evidence = self.evidence();
+        runs.values().try_for_each(|run| {
+            let recorded = evidence.iter().find(|one| one.id == run.id.to_string()).map(|one| one.result);
+            let expected = run.has_launched_apply().then(|| AppliedResult::of(run.state));
+            require(recorded == expected, &format!("{} is recorded as {recorded:?}", run.id))
+        })
     }
 
     fn check_drift(&self) -> Verdict {

@@ -2,6 +2,7 @@
 
 mod agent;
 mod agent_pool;
+mod applies;
 mod audit;
 mod change;
 mod comment;
@@ -50,6 +51,7 @@ pub use self::vcs::{
 };
 pub use agent::{Agent, AgentDescription, JobRecord, JobUpdate};
 pub use agent_pool::AgentPool;
+pub use applies::{AppliesFilter, AppliesPage};
 pub use audit::{
     AuditCursor, AuditEntry, AuditEvent, AuditResource, ConfigNames, InvalidAuditCursor, WorkspaceName,
 };

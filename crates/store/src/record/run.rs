@@ -1,6 +1,6 @@
 //! A run and its options.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use jiff::{SignedDuration, Timestamp};
@@ -134,6 +134,18 @@ impl Run {
     pub fn approvals(&self) -> &Approvals {
         static NONE: LazyLock<Approvals> = LazyLock::new(Approvals::default);
         self.plan.as_ref().map_or(&NONE, |plan| &plan.approvals)
+    }
+
+    /// Everyone who has confirmed its plan, or whose review counted for its apply.
+    pub fn approvers(&self) -> Vec<String> {
+        let approvals = self.approvals();
+        let confirmers = approvals.confirmations.iter().map(|one| &one.by).chain(&self.confirmed_by);
+        BTreeSet::from_iter(confirmers.chain(&approvals.reviews.counted)).into_iter().cloned().collect()
+    }
+
+    /// Whether its apply started without a confirmation.
+    pub fn is_auto_applied(&self) -> bool {
+        self.has_launched_apply() && self.confirmed_by.is_none() && self.approvals().confirmations.is_empty()
     }
 
     /// The time since its plan ended.

@@ -1,5 +1,6 @@
 //! VCS metadata of runs, configuration versions and workspaces.
 
+use lifecycle::evidence::MergedPullRequest;
 use lifecycle::id::{self, OAuthClientId, RunId};
 use lifecycle::refresh::{Refresh, as_unrefreshed};
 use lifecycle::revision::Revision;
@@ -116,6 +117,14 @@ pub struct PullRequestLink {
     pub author: String,
     /// Its web URL.
     pub url: String,
+}
+
+impl PullRequestLink {
+    /// Its record in a plan after its merge. `run` is its own plan.
+    pub fn merged(&self, run: Option<RunId>) -> MergedPullRequest {
+        let Self { number, title, author, url } = self.clone();
+        MergedPullRequest { number, title, author, url, run: run.map(|run| run.to_string()) }
+    }
 }
 
 /// A commit's pages on its forge.

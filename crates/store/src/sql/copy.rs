@@ -7,7 +7,7 @@ use crate::Error;
 use crate::db::{Db, Row, Statement, Value, query};
 
 /// The tables to copy, in foreign key order.
-const TABLES: [&str; 28] = [
+const TABLES: [&str; 30] = [
     "workspaces",
     "objects",
     "workspace_access",
@@ -36,6 +36,8 @@ const TABLES: [&str; 28] = [
     "upgrades_due",
     "flags",
     "waivers",
+    "applies",
+    "apply_gaps",
 ];
 
 /// The tables with an auto-incrementing `seq`.
@@ -141,7 +143,7 @@ impl Checksum {
 }
 
 /// The highest `seq` that the table ever had.
-async fn counter(db: &mut Db, table: &str) -> Result<i64, Error> {
+pub(super) async fn counter(db: &mut Db, table: &str) -> Result<i64, Error> {
     let select = match db.is_postgres() {
         true => {
             "SELECT coalesce(last_value, 0) FROM pg_sequences \

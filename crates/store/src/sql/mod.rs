@@ -1,6 +1,7 @@
 //! SQL queries for records, shared by SQLite and PostgreSQL.
 
 pub(crate) mod agents;
+pub(crate) mod applies;
 pub(crate) mod archive_parts;
 pub(crate) mod audit;
 pub(crate) mod audit_facts;

@@ -1,6 +1,7 @@
 //! The [`Store`] and [`Records`] handles.
 
 mod agents;
+mod applies;
 mod audit;
 mod backing;
 mod changes;

@@ -114,6 +114,7 @@ impl Store {
                     let latest = LatestApply { number: number.saturating_add(1), run };
                     recovery::set_latest_apply(tx.sql(), workspace, latest).await?;
                 }
+                crate::sql::applies::record_recovery(tx.sql(), at).await?;
                 recovery::set_pending_since(tx.sql(), Some(at.as_second())).await
             })
         })

@@ -239,6 +239,7 @@ async fn change(
 ) -> Result<Run, RecordError> {
     let from = run.state;
     let is_progress = matches!(happened.event, Event::Start | Event::Confirm | Event::Launch);
+    let is_launch = transition::launches_apply(from, happened.event);
     let (mut run, rule) = transition::after(run, &happened, permit)?;
     controls::decide(tx, &mut run, &happened.update.approvals, &happened.update.notes).await?;
     if is_progress && let Some(reason) = sql::workspaces::by_id(tx.sql(), run.workspace).await?.hold_reason()
@@ -284,6 +285,11 @@ async fn change(
         sql::configurations::set_verdict(tx.sql(), version, verdict, principal).await?;
     }
     sql::journal::insert(tx.sql(), &run, by, Some(from), Some(rule), why).await?;
+    if is_launch {
+        Box::pin(sql::applies::record_runs(tx.sql(), std::slice::from_ref(&run))).await?;
+    } else if run.state.is_final() && from.stage() == Stage::Apply {
+        sql::applies::record_end(tx.sql(), &run).await?;
+    }
     tx.invalidate_only(run.workspace);
     tx.changed(Change::Run { workspace: run.workspace, run: run.id });
     Ok(run)

@@ -205,6 +205,8 @@ async fn push(
     if before == Some(version.id) {
         return Ok(version);
     }
+    let note = force.then_some("It was forced, as a rollback is.");
+    sql::applies::record_pushes(tx.sql(), std::slice::from_ref(&version), note).await?;
     let mut baseline = sql::baselines::of(tx.sql(), new.workspace).await?;
     // A forced state, such as a rollback, can have the same addresses for objects that were since replaced.
     let kind = if force || before != preserved.resources { Kind::StateReplaced } else { Kind::StatePushed };

@@ -36,15 +36,18 @@ pub enum UpgradeStep {
     Waivers = 7,
     /// Stores with each entry of the audit log what was looked up to show it.
     AuditFacts = 8,
+    /// Records what the stored runs and states have applied.
+    Applies = 9,
 }
 
 /// Until these are done, runs may be unreadable.
-pub(crate) const OF_ROWS: [UpgradeStep; 5] = [
+pub(crate) const OF_ROWS: [UpgradeStep; 6] = [
     UpgradeStep::RunFacts,
     UpgradeStep::RunPlans,
     UpgradeStep::PlanHazards,
     UpgradeStep::TriggerMessages,
     UpgradeStep::Waivers,
+    UpgradeStep::Applies,
 ];
 
 /// How many rows one statement examines, because PostgreSQL must answer in time even if none of them matches.
@@ -89,6 +92,11 @@ pub(crate) async fn convert_rows(db: &mut Db) -> Result<(), Error> {
     if is_due(db, UpgradeStep::Waivers).await? {
         waivers::separate(db).await?;
         finish(db, UpgradeStep::Waivers).await?;
+    }
+    // It reads whole records, so it stays the last.
+    if is_due(db, UpgradeStep::Applies).await? {
+        Box::pin(crate::sql::applies::record_earlier(db, jiff::Timestamp::now())).await?;
+        finish(db, UpgradeStep::Applies).await?;
     }
     permit_rewrites(db, false).await
 }

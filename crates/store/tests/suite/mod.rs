@@ -1,6 +1,7 @@
 //! The conformance suite for every database. Each test gets an empty store.
 
 pub(crate) mod across_workspaces;
+pub(crate) mod applies;
 pub(crate) mod audit;
 pub(crate) mod configurations;
 pub(crate) mod consent_inputs;
@@ -124,6 +125,11 @@ macro_rules! conformance_of {
                 workspaces_sort_by_plan_counts
                 inventory_tracks_workspace_changes
                 resource_history_matches_whole_addresses;
+            applies:
+                records_outlive_their_runs_and_workspace
+                pages_cover_the_period_of_the_applies_once
+                policy_override_has_its_user_and_reason
+                restore_leaves_a_gap_after_the_last_record;
             settings:
                 queries_track_workspace_lifecycle;
             deliveries:

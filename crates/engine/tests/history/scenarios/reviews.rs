@@ -63,6 +63,23 @@ fn review_lets_auto_apply_go_ahead() {
 }
 
 #[test]
+fn record_of_an_apply_names_its_pull_request_and_people() {
+    let mut world = ruled(Mode::Auto);
+    world.stepwise(&[OPEN, BOB_APPROVES, MERGE]).expect_applies(2);
+
+    let [merged, pushed] = &world.evidence()[..] else { panic!("{:?}", world.evidence()) };
+
+    assert_eq!(Vec::from_iter(merged.pull_requests.iter().map(|one| one.number)), [1]);
+    assert_eq!((merged.authors.join(", "), merged.approval()), ("ada".into(), "bob, auto-apply".into()));
+    assert_eq!(Vec::from_iter(merged.reviewers.iter().map(ToString::to_string)), ["bob (approved)"]);
+    assert_eq!([merged.is_reviewed_plan, pushed.is_reviewed_plan], [Some(true), None]);
+    assert!(
+        merged.commit.is_some() && merged.notes.is_empty() && pushed.pull_requests.is_empty(),
+        "{merged:?}"
+    );
+}
+
+#[test]
 fn review_is_no_confirmation_but_lets_the_author_confirm() {
     ruled(Mode::Manual)
         .stepwise(&[OPEN, BOB_APPROVES, MERGE])

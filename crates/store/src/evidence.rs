@@ -1,0 +1,204 @@
+//! Pure functions that turn runs and pushed states into the record of what was applied.
+
+use std::collections::BTreeSet;
+
+use lifecycle::access::DAEMON;
+use lifecycle::catalog::ReasonKind;
+use lifecycle::evidence::{
+    Applied, AppliedCounts, AppliedKind, AppliedOverride, AppliedResult, MergedPullRequest,
+};
+use lifecycle::flag::Flag;
+use lifecycle::reviews::Reading;
+use lifecycle::{Consent, Rule, State};
+
+use crate::record::{Comment, ConfigurationVersion, JournalEntry, NoteKind, Run, StateVersion};
+use crate::transition::is_confirmation;
+
+/// A run whose apply was launched, with the records that belong to it.
+pub(crate) struct Launched<'a> {
+    pub(crate) run: &'a Run,
+    pub(crate) workspace: &'a str,
+    pub(crate) configuration: Option<&'a ConfigurationVersion>,
+    pub(crate) journal: &'a [JournalEntry],
+    /// Those of its pull requests' plans, and then its own.
+    pub(crate) comments: Vec<&'a Comment>,
+}
+
+impl Launched<'_> {
+    pub(crate) fn applied(&self) -> Applied {
+        let run = self.run;
+        let pull_requests = pull_requests(run);
+        let fetched = self.configuration.and_then(|version| version.commit.as_ref());
+        let pinned = run.options.commit.as_ref().map(|commit| &commit.sha);
+        let mut approvers = run.approvers();
+        if run.is_auto_applied()
+            && run.facts.consent == Consent::Creator
+            && !approvers.contains(&run.created_by)
+        {
+            approvers.push(run.created_by.clone());
+        }
+        Applied {
+            id: run.id.to_string(),
+            workspace: self.workspace.to_owned(),
+            workspace_id: run.workspace.to_string(),
+            kind: kind(run),
+            started_at: run.timestamps.get("applying-at").copied().unwrap_or(run.state_changed_at),
+            ended_at: run.state.is_final().then_some(run.state_changed_at),
+            result: AppliedResult::of(run.state),
+            counts: run.plan.as_ref().map(|plan| AppliedCounts {
+                add: plan.additions,
+                change: plan.changes,
+                destroy: plan.destructions,
+                import: plan.imports,
+                forget: plan.forgets.unwrap_or(0),
+                r#move: plan.moves.unwrap_or(0),
+            }),
+            message: lifecycle::wire::title(&run.options.message, &run.created_by),
+            started_by: run.created_by.clone(),
+            commit: pinned.or(fetched.map(|commit| &commit.sha)).cloned(),
+            authors: self.authors(&pull_requests),
+            approvers,
+            is_auto_applied: run.is_auto_applied(),
+            reviewers: run.approvals().reviews.all.iter().map(|review| review.described()).collect(),
+            overrides: self.overrides().chain(self.accepted_warnings()).collect(),
+            is_reviewed_plan: run.plan.as_ref().and_then(|plan| Some(plan.reviewed.as_ref()?.matches())),
+            notes: self.notes(&pull_requests),
+            pull_requests,
+        }
+    }
+
+    /// The users that an approval rule has identified. Unless that is all of them, also those that the code itself names.
+    fn authors(&self, pull_requests: &[MergedPullRequest]) -> Vec<String> {
+        let run = self.run;
+        let counted = run.approvals().authors.as_ref();
+        let mut all =
+            BTreeSet::from_iter(counted.iter().flat_map(|authors| &authors.all).flat_map(|one| &one.users));
+        if run.options.undoes.is_some() || run.options.state_edit.is_some() {
+            all.insert(&run.created_by);
+        } else if all.is_empty() || counted.is_some_and(|authors| !authors.is_complete()) {
+            all.extend(pull_requests.iter().map(|one| &one.author));
+            if let Some(version) = self.configuration.filter(|_| pull_requests.is_empty()) {
+                all.extend(version.created_by.as_ref().or_else(|| version.commit.as_ref()?.author.as_ref()));
+            }
+        }
+        all.into_iter().filter(|name| !name.is_empty() && *name != DAEMON).cloned().collect()
+    }
+
+    /// An override of the policies is an event, and any other has a note.
+    fn overrides(&self) -> impl Iterator<Item = AppliedOverride> {
+        let of_policies = self.journal.iter().filter(|entry| {
+            entry.from == Some(State::PolicyOverride)
+                && matches!(entry.rule, Some(Rule::Overridden | Rule::PlanSaved))
+        });
+        let of_policies = of_policies.map(|entry| AppliedOverride {
+            by: entry.by.to_string(),
+            what: "Overrode the failed policies".to_owned(),
+            why: entry.why.clone(),
+        });
+        of_policies.chain(self.decisions(NoteKind::Override))
+    }
+
+    fn decisions(&self, kind: NoteKind) -> impl Iterator<Item = AppliedOverride> {
+        self.comments.iter().filter(move |note| note.kind == Some(kind)).map(
+            |Comment { by, body, .. }| {
+                let (what, why) = match body.split_once(": ") {
+                    Some((what, why)) => (what, Some(why.to_owned())),
+                    None => (body.trim_end_matches('.'), None),
+                };
+                AppliedOverride { by: by.clone(), what: what.to_owned(), why }
+            },
+        )
+    }
+
+    fn accepted_warnings(&self) -> impl Iterator<Item = AppliedOverride> {
+        self.run.approvals().confirmations.iter().flat_map(move |confirmation| {
+            confirmation.seen.iter().flatten().map(move |key| AppliedOverride {
+                by: confirmation.by.clone(),
+                what: format!("Confirmed although {}", self.warning(key)),
+                why: self.comment_on_confirmation(&confirmation.by),
+            })
+        })
+    }
+
+    /// Words a warning without the names of other workspaces, which a reader may not see.
+    fn warning(&self, key: &str) -> String {
+        let flag = self.run.basis().and_then(|basis| basis.flags.iter().find(|flag| flag.key() == key));
+        let code = key.split(' ').next().unwrap_or_default();
+        let of_flags = lifecycle::flag::Kind::ALL.map(|kind| (kind.as_str(), kind.reason()));
+        let mut kinds = ReasonKind::ALL.iter().map(|kind| (kind.description().code, *kind)).chain(of_flags);
+        let summary = kinds.find(|(name, _)| *name == code).map(|(_, kind)| kind.description().summary);
+        flag.map_or_else(|| summary.unwrap_or(code).to_owned(), Flag::to_string)
+    }
+
+    fn comment_on_confirmation(&self, user: &str) -> Option<String> {
+        let confirmed = self.journal.iter().find(|entry| {
+            entry.by.user() == Some(user) && entry.rule.is_some_and(|rule| is_confirmation(entry.to, rule))
+        });
+        let recorded = self.decisions(NoteKind::Approval).filter(|one| one.by == user).last();
+        recorded.and_then(|one| one.why).or_else(|| confirmed?.why.clone())
+    }
+
+    fn notes(&self, pull_requests: &[MergedPullRequest]) -> Vec<String> {
+        let run = self.run;
+        let approvals = run.approvals();
+        let unknown =
+            approvals.authors.iter().flat_map(|authors| &authors.all).find_map(|one| one.unknown.as_ref());
+        let is_unread = approvals.reviews.reading != Reading::Complete && !pull_requests.is_empty();
+        let uploader = self.configuration.and_then(|version| version.created_by.as_ref());
+        let options = &run.options;
+        let listed =
+            |words: &str, all: &[String]| (!all.is_empty()).then(|| format!("{words} {}.", all.join(", ")));
+        let all = [
+            unknown.map(|why| format!("It may have other authors, because {why}.")),
+            is_unread.then(|| "The reviews of its pull requests were not read from the forge.".to_owned()),
+            uploader.map(|user| format!("Its code was uploaded by {user}.")),
+            options.undoes.as_ref().map(|undone| format!("It undoes {}.", undone.run)),
+            listed("It targets only", &options.plan.target_addrs),
+            listed("It excludes", &options.exclude_addrs),
+            listed("It replaces", &options.plan.replace_addrs),
+            listed("It has its own values of", &options.variable_names),
+        ];
+        all.into_iter().flatten().collect()
+    }
+}
+
+fn kind(run: &Run) -> AppliedKind {
+    match &run.options {
+        options if options.state_edit.is_some() => AppliedKind::StateRepair,
+        options if options.undoes.is_some() => AppliedKind::Undo,
+        _ if run.facts.destroy => AppliedKind::Destroy,
+        options if options.plan.refresh_only => AppliedKind::Refresh,
+        _ => AppliedKind::Apply,
+    }
+}
+
+/// Those of its basis, and those whose plans it was compared with. Plans of earlier releases have only the latter.
+pub(crate) fn pull_requests(run: &Run) -> Vec<MergedPullRequest> {
+    let mut all = run.basis().map(|basis| basis.pull_requests.clone()).unwrap_or_default();
+    if let Some(reviewed) = run.plan.as_ref().and_then(|plan| plan.reviewed.as_deref()) {
+        let others =
+            reviewed.others.iter().map(|number| MergedPullRequest { number: *number, ..Default::default() });
+        for one in others.chain([reviewed.pull_request.merged(Some(reviewed.run))]) {
+            if all.iter().all(|known| known.number != one.number) {
+                all.push(one);
+            }
+        }
+    }
+    all
+}
+
+pub(crate) fn of_push(state: &StateVersion, workspace: &str, notes: Vec<String>) -> Applied {
+    Applied {
+        id: state.id.to_string(),
+        workspace: workspace.to_owned(),
+        workspace_id: state.workspace.to_string(),
+        kind: AppliedKind::StatePush,
+        started_at: state.created_at,
+        ended_at: Some(state.created_at),
+        message: format!("State with serial {}", state.meta.serial),
+        started_by: state.created_by.clone(),
+        authors: vec![state.created_by.clone()],
+        notes,
+        ..Applied::default()
+    }
+}
