@@ -57,6 +57,10 @@ def test_entries_are_sentences_that_filters_and_words_find(daemon):
         "owner created the sensitive variable db_password of spare",
         "owner created the workspace spare",
     ]
+    assert sentences(daemon, "workspace=sp*,no?") == sentences(daemon, "workspace=spare")
+    exported = [json.loads(line) for line in daemon.cli("audit", "--workspace", "pr*").stdout.splitlines()]
+    [applied] = [entry["facts"] for entry in exported if entry["action"] == "run.apply"]
+    assert applied == {"confirmed-by": ["ada", "bob"], "queued-by": "ada", "title": "Release 1.1"}
     assert sentences(daemon, "topic=freezes") == ["A token of the team ci locked dev: “moving”"]
     assert sentences(daemon)[0] == "owner signed in"
     assert sentences(daemon, "to=2020-01-01") == sentences(daemon, "from=2999-01-01") == []

@@ -33,6 +33,11 @@ def daemon(daemon):
     return daemon
 
 
+def actor(entry):
+    """The name, and which of its holders it means."""
+    return entry["actor"], entry["facts"].get("namesakes", {}).get(entry["actor"], 1)
+
+
 def audit(daemon):
     return [json.loads(line) for line in daemon.cli("audit").stdout.splitlines()]
 
@@ -82,8 +87,8 @@ def test_a_later_user_of_a_name_is_another_person(daemon):
     assert "sam was removed" in waiting.expect("Needs Confirmation").text()
     newcomer("run", "confirm", waiting.id, "--yes")
     waiting.ends("Applied")
-    actors = [entry["actor"] for entry in audit(daemon) if entry["action"].endswith(("/confirm", "/apply"))]
-    assert [actor[: len(label)] for actor in actors] == [label, label, "ada", "sam"]
+    actors = [actor(entry) for entry in audit(daemon) if entry["action"].endswith(("/confirm", "/apply"))]
+    assert actors == [("sam", 1), ("sam", 1), ("ada", 1), ("sam", 2)]
 
 
 def test_each_earlier_holder_of_a_name_has_its_own_label(daemon):
@@ -98,7 +103,8 @@ def test_each_earlier_holder_of_a_name_has_its_own_label(daemon):
     creators = [run.show()["created_by"] for run in runs]
 
     assert len(set(creators)) == 3
-    assert [entry["actor"] for entry in audit(daemon) if entry["action"] == "POST /api/v2/runs"] == creators
+    actors = [actor(entry) for entry in audit(daemon) if entry["action"] == "POST /api/v2/runs"]
+    assert actors == [("sam", 1), ("sam", 2), ("sam", 3)]
 
 
 def test_a_removal_lasts_through_a_crash_and_a_restore(daemon, tmp_path):

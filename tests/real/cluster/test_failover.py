@@ -364,7 +364,8 @@ def test_hooks_variable_sets_and_the_audit_log_continue_across_a_failover(cluste
     assert SECRET not in log
     actions = [json.loads(line)["action"] for line in cluster.cli("audit").stdout.splitlines()]
     assert [action for action in actions if action.startswith("config.")] == ["config.load"] * 2
-    assert actions[-1].endswith("/actions/confirm")
+    assert actions[-2].endswith("/actions/confirm")
+    assert actions[-1] == "run.apply"
 
 
 def test_freeze_holds_across_a_failover(cluster):

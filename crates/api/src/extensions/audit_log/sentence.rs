@@ -54,6 +54,7 @@ impl<'a> Entry<'a> {
         let actor = self.0.entry.actor.as_str();
         match (actor, Principal::parse(actor)) {
             ("system:config-file", _) => words("The config file"),
+            ("system:discovery", _) => words("Discovery"),
             ("system:daemon", _) => words("Signalbox"),
             ("system:signed-url", _) => words("An upload"),
             (_, Principal::User(_)) => self.principal(actor),
@@ -127,6 +128,10 @@ impl<'a> Entry<'a> {
             }
             "block" => Some(name(entry.target.split_once('.')?.1)),
             "user" => Some(self.principal(entry.target.strip_prefix("user.")?)),
+            "address" if entry.target == "workspaces" => {
+                let names = listed(Kind::Name, entry.resources.iter().filter_map(|one| one.name.clone()))?;
+                Some([words("the workspaces "), names].concat())
+            }
             "address" => Some(match entry.target.split_once('.') {
                 Some((kind, label)) => {
                     [words(format!("the {} ", kind.replace('_', " "))), name(label)].concat()
@@ -172,7 +177,7 @@ impl<'a> Entry<'a> {
 
     /// A fact's text, or those of its elements.
     fn texts(self, fact: &str) -> Vec<String> {
-        let Some(value) = self.0.facts.get(fact) else { return Vec::new() };
+        let Some(value) = self.0.facts.get(fact).filter(|value| !value.is_null()) else { return Vec::new() };
         let all = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
         all.iter().map(|one| one.as_str().map_or_else(|| one.to_string(), str::to_owned)).collect()
     }
@@ -181,6 +186,7 @@ impl<'a> Entry<'a> {
     fn setting(self, attribute: &str) -> Option<String> {
         match self.0.facts.get(attribute) {
             Some(_) if ["name", "key", "renamed_from"].contains(&attribute) => None,
+            Some(Value::Null) => Some(format!("{attribute} unset")),
             Some(value) => Some(format!("{attribute} = {value}")),
             None => Some(attribute.to_owned()),
         }

@@ -245,6 +245,9 @@ const ACTIONS: &[(&str, AuditTopic, &str)] = &[
         ConfigFile,
         "changed {address}[, renamed from {fact:renamed_from}][: {attributes}][; {who:joined} joined][; {who:left} left]",
     ),
+    ("discovery.add", ConfigFile, "added {address}[ at commit {code:commit}]"),
+    ("discovery.change", ConfigFile, "changed {address}[ at commit {code:commit}][: {attributes}]"),
+    ("discovery.remove", ConfigFile, "removed {address}[ at commit {code:commit}]"),
     ("config.remove", ConfigFile, "removed {address}[; {who:joined} joined][; {who:left} left]"),
     (
         "request.fail",
