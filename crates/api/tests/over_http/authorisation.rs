@@ -330,8 +330,8 @@ async fn audited_operations_fail_without_audit_entry() {
             assert_eq!(added, [(actor, &name, &target)]);
             let page =
                 world.server.get("owner", "/api/signalbox/v1/audit-log/sentences?reads=true").await.ok(200);
-            let sentence = serde_json::from_value::<wire::AuditSentences>(page).unwrap().entries[0].text();
-            assert!(!sentence.contains("(unknown)"), "{name}: {sentence}");
+            let newest = serde_json::from_value::<wire::AuditSentences>(page).unwrap().entries.remove(0);
+            assert_names_its_object(&newest);
         } else {
             // A notification's failed test message is stored, which is a change.
             assert!(sends_test_message(operation) || added.is_empty(), "{name} was refused: {added:?}");
@@ -339,6 +339,17 @@ async fn audited_operations_fail_without_audit_entry() {
         }
     }
     assert!(refused.len() < 47, "the fixtures let too few operations succeed: {refused:#?}");
+}
+
+/// The sentence has no gap, and names each workspace that its entry involves. `wording` checks the other records of a route.
+fn assert_names_its_object(sentence: &wire::AuditSentence) {
+    let entry = &sentence.line.entry;
+    let text = sentence.text();
+    println!("{}: {text}", entry.action);
+    assert!(!text.contains("(unknown)"), "{}: {text}", entry.action);
+    for workspace in entry.resources.iter().filter(|one| one.id.starts_with("ws-")) {
+        assert!(text.contains(workspace.name.as_deref().unwrap()), "{}: {text}", entry.action);
+    }
 }
 
 #[tokio::test]
