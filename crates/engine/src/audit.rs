@@ -32,7 +32,7 @@ pub(crate) struct ConfigAudit<'a> {
 impl ConfigAudit<'_> {
     /// Records the start, and what has changed while no daemon was running.
     pub(crate) async fn start(&self, config: &Config) -> Result<(), store::Error> {
-        let new = self.checksums(config).await?;
+        let new = Checksums::of(config, self.key(config).await?.as_deref());
         let old = self.store.config_audit_baseline().await?;
         let changes = old.map_or(Ok(Vec::new()), |old| Checksums(old).changes(&new, config));
         let mut changes = changes.unwrap_or_else(|error| {
@@ -58,7 +58,7 @@ impl ConfigAudit<'_> {
             return Ok(false);
         }
         let events = once(of_file("config.reload", new)).chain(events("config", changes)).collect();
-        self.store.record_config_audit(events, self.checksums(new).await?.0).await?;
+        self.store.record_config_audit(events, self.checksums(new).await.0).await?;
         Ok(true)
     }
 
@@ -66,7 +66,7 @@ impl ConfigAudit<'_> {
     pub(crate) async fn rejection(&self, running: &Config, is_recorded: bool) -> Result<(), store::Error> {
         let actions = (!is_recorded).then_some("config.reload").into_iter().chain(["config.reject"]);
         let events = actions.map(|action| of_file(action, running)).collect();
-        self.store.record_config_audit(events, self.checksums(running).await?.0).await
+        self.store.record_config_audit(events, self.checksums(running).await.0).await
     }
 
     /// Records what a repository has changed, in one transaction with the `writes` that make it last.
@@ -85,15 +85,23 @@ impl ConfigAudit<'_> {
             "system:discovery".clone_into(&mut event.actor);
             event.facts.extend(cause.clone());
         }
-        self.store.track_with_config_audit(writes, events, self.checksums(new).await?.0).await
+        self.store.track_with_config_audit(writes, events, self.checksums(new).await.0).await
     }
 
-    async fn checksums(&self, config: &Config) -> Result<Checksums, store::Error> {
-        let key = match stamp_key::load(self.store).await? {
-            None if Checksums::need_key(config) => Some(stamp_key::create(self.store, self.now).await?),
-            key => key,
-        };
-        Ok(Checksums::of(config, key.as_deref()))
+    /// A revoked token must not wait for the bucket, so these go without the key if it cannot be had.
+    async fn checksums(&self, config: &Config) -> Checksums {
+        let key = self.key(config).await.unwrap_or_else(|error| {
+            tracing::warn!(%error, "the next start cannot tell which variables were changed while the daemon was stopped");
+            None
+        });
+        Checksums::of(config, key.as_deref())
+    }
+
+    async fn key(&self, config: &Config) -> Result<Option<String>, store::Error> {
+        match stamp_key::load(self.store).await? {
+            None if Checksums::need_key(config) => stamp_key::create(self.store, self.now).await.map(Some),
+            key => Ok(key),
+        }
     }
 }
 
