@@ -17,7 +17,7 @@ use fixture::Fixtures;
 use lifecycle::access::Action;
 use lifecycle::access::ProjectPermissionSet;
 use lifecycle::{OrganizationPermissionSet, State, WorkspacePermissionSet};
-use secrets::{BOT, HIDDEN, RUN};
+use secrets::{AUDITOR, BOT, HIDDEN, RUN};
 use serde_json::{Value, json};
 use tower::ServiceExt as _;
 use world::{Exchange, World};
@@ -26,7 +26,7 @@ use world::{Exchange, World};
 type Caller = (&'static str, &'static str, Option<WorkspacePermissionSet>);
 
 const OWNER: Caller = ("owner", "owner", Some(WorkspacePermissionSet::OWNER));
-const CALLERS: [Caller; 12] = [
+const CALLERS: [Caller; 13] = [
     ("", "none", None),
     ("nobody", "wrong", None),
     ("stranger", "strngr", Some(WorkspacePermissionSet::NONE)),
@@ -38,6 +38,7 @@ const CALLERS: [Caller; 12] = [
     ("viewer", "p-read", Some(WorkspacePermissionSet::VIEW)),
     ("lead", "p-admn", Some(WorkspacePermissionSet::ADMIN)),
     (BOT, "bot", Some(WorkspacePermissionSet::READ_RUNS)),
+    (AUDITOR, "audit", Some(WorkspacePermissionSet::READ_RUNS)),
     OWNER,
     (RUN, "run", Some(RUN_TOKEN_PERMISSIONS)),
 ];
@@ -62,7 +63,7 @@ fn in_project(permissions: WorkspacePermissionSet) -> ProjectPermissionSet {
 }
 
 /// Returns the acceptable statuses for a caller with these permissions.
-fn expected(operation: &Operation, permissions: Option<WorkspacePermissionSet>) -> BTreeSet<StatusCode> {
+fn expected(operation: &Operation, (user, _, permissions): Caller) -> BTreeSet<StatusCode> {
     let done = || {
         let successes = operation.successes.iter().map(|success| success.status);
         let not_now = operation.error_statuses.get(&StatusCode::CONFLICT).copied();
@@ -85,6 +86,7 @@ fn expected(operation: &Operation, permissions: Option<WorkspacePermissionSet>) 
         {
             done()
         }
+        (Permission::Organization(OrganizationPermissionSet::AUDIT), _) if user == AUDITOR => done(),
         (Permission::Project(needs), Some(permissions)) if in_project(permissions).contains(needs) => done(),
         // No caller holds a run task token.
         (
@@ -200,7 +202,12 @@ fn is_failed_delivery(operation: &Operation, status: StatusCode, row: &str) -> b
         && ["deliveries:", "audit_log:"].iter().any(|table| row.starts_with(table))
 }
 
-fn check_status(operation: &Operation, (user, _, permissions): Caller, exchange: &Exchange, name: &str) {
+fn check_status(
+    operation: &Operation,
+    caller @ (user, _, permissions): Caller,
+    exchange: &Exchange,
+    name: &str,
+) {
     let (status, words) = (exchange.status, &exchange.detail);
     if user == RUN
         && operation.permission.requires_token()
@@ -231,7 +238,7 @@ fn check_status(operation: &Operation, (user, _, permissions): Caller, exchange:
         assert_eq!(status, StatusCode::NOT_FOUND, "{name}");
         return;
     }
-    assert!(expected(operation, permissions).contains(&status), "{name}: {status} {words}");
+    assert!(expected(operation, caller).contains(&status), "{name}: {status} {words}");
     // Only callers who can see the resource learn which permission is required.
     let sees = permissions.is_some_and(|permissions| match operation.permission {
         Permission::Own | Permission::RunTaskToken => false,

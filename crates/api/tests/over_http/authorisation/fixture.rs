@@ -16,7 +16,7 @@ use store::{
 use tempfile::TempDir;
 
 use super::secrets::{
-    self, BOT, COMMENT, CREDENTIAL, HIDDEN, HIDDEN_FREEZE, HIDDEN_PROJECT, OWNERS, PROJECT_FREEZE,
+    self, BOT, COMMENT, CREDENTIAL, HIDDEN, HIDDEN_FREEZE, HIDDEN_PROJECT, PROJECT_FREEZE, READERS_OF_ALL,
     READERS_OF_NETWORK, SHARED_FREEZE, Secret,
 };
 use crate::support::{
@@ -278,7 +278,7 @@ impl Fixture {
         join_project(&server, workspace).await;
         let mut secrets = secrets::constants();
         secrets.extend([
-            (hide_workspace(&server, &names).await, OWNERS),
+            (hide_workspace(&server, &names).await, READERS_OF_ALL),
             (workspace.to_string(), READERS_OF_NETWORK),
             (run.id.to_string(), READERS_OF_NETWORK),
         ]);

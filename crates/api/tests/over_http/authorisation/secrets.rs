@@ -6,6 +6,9 @@ pub(super) const RUN: &str = "run";
 /// The caller that authenticates with a bot's token, which `lead` has made for the project of `network`.
 pub(super) const BOT: &str = "bot";
 
+/// A member of a team with `auditor = true`, who reads the runs of every workspace.
+pub(super) const AUDITOR: &str = "auditor";
+
 /// A project of the config file that no caller has access to.
 pub(super) const HIDDEN_PROJECT: &str = "hidden-treasury";
 /// The reason of a freeze of that project.
@@ -24,11 +27,12 @@ pub(super) const CREDENTIAL: &str = "WriteOnlyCredential";
 const READERS_OF_VARIABLES: &[&str] = &["viewer", "lead", "reader", "planner", "operator", "admin", "owner"];
 const READERS_OF_STATE: &[&str] = &["viewer", "lead", "reader", "planner", "operator", "admin", "owner", RUN];
 const NO_ONE: &[&str] = &[];
-pub(super) const OWNERS: &[&str] = &["owner"];
-const READERS_OF_GUARDED: &[&str] = &["operator", "owner"];
-const USERS_OF_NETWORK: &[&str] = &["viewer", "lead", BOT, "reader", "planner", "operator", "admin", "owner"];
+pub(super) const READERS_OF_ALL: &[&str] = &["owner", AUDITOR];
+const READERS_OF_GUARDED: &[&str] = &["operator", "owner", AUDITOR];
+const USERS_OF_NETWORK: &[&str] =
+    &["viewer", "lead", BOT, AUDITOR, "reader", "planner", "operator", "admin", "owner"];
 pub(super) const READERS_OF_NETWORK: &[&str] =
-    &["viewer", "lead", BOT, "reader", "planner", "operator", "admin", "owner", RUN];
+    &["viewer", "lead", BOT, AUDITOR, "reader", "planner", "operator", "admin", "owner", RUN];
 
 /// A text, and the callers who may learn it.
 pub(super) type Secret = (String, &'static [&'static str]);
@@ -40,10 +44,10 @@ pub(super) fn constants() -> Vec<Secret> {
         ("hunter2", NO_ONE),
         ("hunter3", NO_ONE),
         (CREDENTIAL, NO_ONE),
-        (HIDDEN, OWNERS),
-        (HIDDEN_FREEZE, OWNERS),
-        (HIDDEN_PROJECT, OWNERS),
-        (PROJECT_FREEZE, OWNERS),
+        (HIDDEN, READERS_OF_ALL),
+        (HIDDEN_FREEZE, READERS_OF_ALL),
+        (HIDDEN_PROJECT, READERS_OF_ALL),
+        (PROJECT_FREEZE, READERS_OF_ALL),
         ("payments", USERS_OF_NETWORK),
         (SHARED_FREEZE, READERS_OF_GUARDED),
         // The workspaces of a policy set in the config file.
