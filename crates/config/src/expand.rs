@@ -158,20 +158,7 @@ impl Config {
         }
     }
 
-    /// The problem, if a root's new place gives its workspace another project. Whoever can move a directory could otherwise take
-    /// over another team's state, or leave the rules of their own project.
-    pub fn change_of_project(&self, moved: &WorkspaceConfig) -> Option<String> {
-        let before = self.block_of(&moved.name).filter(|block| !block.is_proposed())?;
-        (before.project != moved.project).then(|| {
-            format!(
-                "the move would take {} to another project, which only the config file can do; move the directory back, or first \
-                 set that workspace's `project` by its `each.key`",
-                moved.name
-            )
-        })
-    }
-
-    /// The block of a discovered workspace if its root were this one, as in a pull request.
+    /// The block of a discovered workspace if its root were this one, as in a pull request. A move never changes its project.
     pub fn with_root(&self, name: &str, root: &Root) -> Option<WorkspaceConfig> {
         let block = self.discover.get(&self.block_of(name)?.discovery.as_ref()?.label)?;
         let (name, root, presence) = (name.to_owned(), root.clone(), Presence::Present);
@@ -184,7 +171,8 @@ impl Config {
             other_names: BTreeSet::new(),
         };
         let moved = complete(self.instantiate(&[(block, &one)]).0.remove(&one.name)?, block, &one)?;
-        self.change_of_project(&moved).is_none().then_some(moved)
+        let current = self.block_of(&one.name)?;
+        (current.is_proposed() || current.project == moved.project).then_some(moved)
     }
 
     /// Evaluates each block for its workspaces. Also returns the first error.

@@ -9,7 +9,7 @@ mod world;
 use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write as _;
 
-use crate::support::{Seeding, request};
+use crate::support::request;
 use api::{Audit, Operation, Permission};
 use axum::body::to_bytes;
 use axum::http::{Method, StatusCode, header};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
-use config::{Config, Derived, Discovered, Expanded};
+use config::{Config, Derived, Discovered, Expanded, Presence};
 use store::{ACCOUNTS, CreatedUser, Store, Tracked as _, TrackedWrite};
 use watcher_rules::discovery::{
     KnownModules, PendingDestroy, Recovering, Scanned, StoredRoot, UNITS, UnitDependencies, owner,
@@ -102,6 +102,25 @@ pub(crate) async fn finish_recovery(settings: &WorkspaceSettings) -> Result<(), 
 }
 
 impl WorkspaceSettings {
+    /// Whether `new` puts a workspace in another project. If a move could do that, whoever may move a directory could take over
+    /// another team's state, or leave the rules of their own project.
+    async fn changes_project(
+        &self,
+        running: &Config,
+        new: &Config,
+        name: &str,
+    ) -> Result<bool, store::Error> {
+        let Some(moved) = new.block_of(name) else { return Ok(false) };
+        if let Some(block) = running.block_of(name) {
+            return Ok(block.project != moved.project);
+        }
+        let Some(removed) = self.store.workspace_by_name(name).await? else { return Ok(false) };
+        let authorizer = self.authorizer();
+        let project =
+            authorizer.project_name(removed.project).filter(|name| running.projects.contains_key(*name));
+        Ok(project != moved.project.as_deref())
+    }
+
     /// Stores a change, and makes it part of the running configuration.
     pub async fn change_derived(&self, mut change: DerivedChange) -> Result<Omitted, SyncError> {
         let mut omitted = Omitted::default();
@@ -119,10 +138,18 @@ impl WorkspaceSettings {
         change.user.take_if(|user| before.users.contains_key(&user.name));
         let mut derived = with(&before, &change);
         let Expanded { mut config, mut invalid, mut error, .. } = running.expand(&derived);
-        for (_, one) in &change.changed {
-            if let Some(problem) = config.block_of(&one.name).and_then(|new| running.change_of_project(new)) {
+        for (label, one) in &change.changed {
+            let earlier = before.workspaces.get(label).and_then(|all| all.get(&one.name));
+            if earlier.is_some_and(|earlier| {
+                earlier.presence != Presence::Proposed && earlier.root.id != one.root.id
+            }) && self.changes_project(&running, &config, &one.name).await?
+            {
                 invalid.insert(one.name.clone());
-                error = problem;
+                error = format!(
+                    "the move would take {} to another project, which only the config file can do; move the directory back, or \
+                     first set that workspace's `project` by its `each.key`",
+                    one.name
+                );
             }
         }
         let refused: Vec<_> = change.changed.extract_if(.., |(_, one)| invalid.contains(&one.name)).collect();
