@@ -18,6 +18,7 @@ mod run_triggers;
 mod sign_ins;
 mod ssh_keys;
 mod tags;
+mod team_variables;
 mod teams;
 mod tokens;
 mod variable_sets;

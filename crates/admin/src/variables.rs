@@ -108,7 +108,7 @@ fn check(variable: &Variable, value: &str) -> Result<(), Refusal> {
     }
 }
 
-fn map_key_conflict(error: Refusal) -> Refusal {
+pub(crate) fn map_key_conflict(error: Refusal) -> Refusal {
     match error {
         Refusal::Invalid { pointer: "/data/attributes/name", .. }
         | Refusal::Failed(store::Error::Exists(_)) => {

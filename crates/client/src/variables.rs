@@ -4,7 +4,7 @@ use reqwest::Method;
 use serde_json::json;
 use url::Url;
 use wire::{
-    Attributes as _, Body, Included, Organization, ProjectAttributes, Variable, VariableAttributes,
+    Attributes as _, Body, Included, Organization, Project, ProjectAttributes, Variable, VariableAttributes,
     VariableSet, VariableSetAttributes, VariableSetSettings, VariableSettings, WorkspaceAttributes,
 };
 
@@ -114,7 +114,14 @@ impl Client {
         Ok(organization.permissions.get("can-manage-varsets") == Some(&true))
     }
 
-    /// All variable sets of the organization.
+    /// The projects whose own variable sets the user may manage.
+    pub async fn projects_with_managed_sets(&self) -> Result<Vec<Project>, ClientError> {
+        let mut projects = self.projects().await?;
+        projects.retain(|project| project.permissions.get("can-manage-varsets") == Some(&true));
+        Ok(projects)
+    }
+
+    /// The variable sets of the organization and its projects that the user may read.
     pub async fn variable_sets(&self) -> Result<Vec<VariableSet>, ClientError> {
         self.all(self.v2(["organizations", self.organization().await?, "varsets"]), &[]).await
     }
@@ -124,20 +131,33 @@ impl Client {
         self.get(self.v2(["varsets", id]), &[("include", "workspaces,projects".to_owned())]).await
     }
 
-    /// Updates a variable set, or creates one if `id` is `None`.
+    /// Creates a variable set in the project with this ID, or else in the organization.
     ///
     /// # Errors
     /// [`ClientError::Invalid`] if the settings are rejected.
-    pub async fn save_variable_set(
+    pub async fn create_variable_set(
         &self,
-        id: Option<&str>,
+        project: Option<&str>,
         settings: &VariableSetSettings,
     ) -> Result<VariableSet, ClientError> {
-        let body = Body::new(VariableSetAttributes::TYPE, settings);
-        match id {
-            Some(id) => self.patch(self.v2(["varsets", id]), &body).await,
-            None => self.post(self.v2(["organizations", self.organization().await?, "varsets"]), &body).await,
+        let mut body = json!(Body::new(VariableSetAttributes::TYPE, settings));
+        if let Some(id) = project {
+            body["data"]["relationships"] =
+                json!({ "parent": { "data": { "type": ProjectAttributes::TYPE, "id": id } } });
         }
+        self.post(self.v2(["organizations", self.organization().await?, "varsets"]), &body).await
+    }
+
+    /// Updates a variable set.
+    ///
+    /// # Errors
+    /// [`ClientError::Invalid`] if the settings are rejected.
+    pub async fn change_variable_set(
+        &self,
+        id: &str,
+        settings: &VariableSetSettings,
+    ) -> Result<VariableSet, ClientError> {
+        self.patch(self.v2(["varsets", id]), &Body::new(VariableSetAttributes::TYPE, settings)).await
     }
 
     /// Deletes a variable set with its variables.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use authz::AuthorizerCache;
+use futures::future::BoxFuture;
 use lifecycle::id::{AgentPoolId, NotificationId, OrganizationId, ProjectId, WorkspaceId};
 use store::{Notification, Store, Workspace};
 use webhooks::{DeliveryResult, EgressPolicy};
@@ -10,6 +11,7 @@ use webhooks::{DeliveryResult, EgressPolicy};
 use crate::context::Context;
 use crate::workspaces::declare::FileManaged;
 use crate::workspaces::sync;
+use crate::workspaces::team_variables::{FileVariables, StoredVariables};
 use crate::{Engine, Refusal, notifications, run_tasks};
 
 /// Privileged access to a running engine. No method checks permissions.
@@ -60,6 +62,22 @@ impl<'a> AdminPort<'a> {
     /// Cancels the workspaces' runs, waits for them, and deletes the workspaces. Fails if a run is applying.
     pub async fn delete_workspaces(self, workspaces: &[Workspace]) -> Result<(), Refusal> {
         self.0.delete_workspaces(workspaces).await
+    }
+
+    /// The stored variables that reach the workspace.
+    pub fn stored_variables(
+        self,
+        workspace: &'a Workspace,
+    ) -> BoxFuture<'a, Result<StoredVariables, store::Error>> {
+        Box::pin(self.0.settings.listed_variables(workspace))
+    }
+
+    /// What the config file sets for one of its workspaces.
+    pub fn file_variables(
+        self,
+        workspace: &'a Workspace,
+    ) -> BoxFuture<'a, Result<FileVariables, store::Error>> {
+        Box::pin(self.0.settings.file_variables(workspace))
     }
 
     /// Checks that a workspace, or a new workspace in the project, may use the agent pool.

@@ -287,6 +287,9 @@ pub struct Access {
     pub environment: BTreeMap<String, String>,
     /// The names of the variables that were set through the API rather than the config file.
     pub api_environment: BTreeSet<String>,
+    /// Those of them that a project's team set in a workspace of the config file. Hooks and isolation ignore them.
+    #[serde(default)]
+    pub team_environment: BTreeSet<String>,
     /// Whether this is the weaker environment for pull requests. The run then gets none of the variables that the machine
     /// passes to other runs, and its hooks cannot override the environment.
     #[serde(default)]

@@ -8,6 +8,7 @@ use lifecycle::hook::Hook;
 use serde::{Deserialize, Serialize};
 use versions::Engine;
 
+use crate::identity::{self, IssuedToken};
 use crate::run_dir::RunDir;
 use crate::run_files::{Cipher, read_sealed, write_sealed};
 use crate::terraform::Terraform;
@@ -27,6 +28,12 @@ pub struct StageSettings {
     terraform_version: Option<String>,
     /// The whole environment of the run's processes.
     pub environment: BTreeMap<String, String>,
+    /// The names in it that a project's team set.
+    #[serde(default)]
+    pub(crate) team_environment: BTreeSet<String>,
+    /// The machine's variables that the run would have without the team's.
+    #[serde(skip)]
+    pub(crate) displaced_environment: BTreeMap<String, String>,
     /// The directory in which terraform runs.
     pub(crate) root: PathBuf,
     /// The API token with which Terraform authenticates to the daemon.
@@ -105,6 +112,8 @@ impl StageSettings {
             terraform: terraform.program,
             terraform_version: terraform.version,
             environment,
+            team_environment: BTreeSet::new(),
+            displaced_environment: BTreeMap::new(),
             root,
             token: Some(token),
             options,
@@ -117,7 +126,27 @@ impl StageSettings {
         }
     }
 
-    /// Returns the engine that runs the stages.
+    /// The environment as it would be if the team had set nothing. Hooks, workload identity and isolation depend only on this.
+    pub(crate) fn operators_environment(&self) -> BTreeMap<String, String> {
+        let mut environment = self.environment.clone();
+        environment.retain(|name, _| !self.team_environment.contains(name));
+        environment.extend(self.displaced_environment.clone());
+        environment
+    }
+
+    /// Adds the variables of a stage's workload identity, which replace the team's.
+    pub(crate) fn provide_identity(
+        &mut self,
+        tokens: &[IssuedToken],
+        run_dir: &RunDir,
+    ) -> Result<(), StageError> {
+        let mut environment = self.operators_environment();
+        identity::provide(tokens, run_dir, &mut environment)?;
+        self.team_environment.retain(|name| !environment.contains_key(name));
+        self.environment.extend(environment);
+        Ok(())
+    }
+
     /// The binary that made the plan, with the version that it reported.
     pub fn terraform(&self) -> Terraform {
         let Self { engine, terraform, terraform_version, .. } = self;

@@ -229,11 +229,12 @@ pub(crate) fn invalid(words: impl Into<String>) -> Problem {
 
 /// Returns 403 unless `is_allowed`. The API checks the permission again.
 pub(crate) fn require(is_allowed: bool, action: &str) -> Result<()> {
-    if is_allowed {
-        Ok(())
-    } else {
-        Err(Problem::new(StatusCode::FORBIDDEN, format!("You do not have permission to {action}.")))
-    }
+    if is_allowed { Ok(()) } else { Err(not_allowed(action)) }
+}
+
+/// The error for an action that the user lacks the permission for.
+pub(crate) fn not_allowed(action: &str) -> Problem {
+    Problem::new(StatusCode::FORBIDDEN, format!("You do not have permission to {action}."))
 }
 
 /// The error for editing an object that the config file defines at `place`.

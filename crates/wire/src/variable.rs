@@ -43,6 +43,17 @@ pub struct VariableAttributes {
     pub updated_at: Option<Timestamp>,
     /// An identifier that changes with every update.
     pub version_id: String,
+    /// Present only in lists and replies to changes, and only if the variable does not take effect everywhere.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signalbox: Option<VariableExtension>,
+}
+
+/// What Signalbox adds to a variable.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct VariableExtension {
+    /// Why runs do not get this value, such as "overridden by the config file at signalbox.hcl:12".
+    pub ignored: String,
 }
 
 /// The relationships of a variable.
@@ -126,6 +137,14 @@ pub struct VariableSetRelationships {
 }
 
 impl Relationships for VariableSetRelationships {}
+
+impl VariableSetRelationships {
+    /// The one of these projects that owns the set.
+    pub fn project<'p>(&self, projects: &'p [crate::Project]) -> Option<&'p crate::Project> {
+        let parent = self.parent.to_one()?;
+        projects.iter().find(|project| project.id == parent.id)
+    }
+}
 
 /// The attributes for creating or updating a variable set.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]

@@ -31,14 +31,12 @@ async fn workspaces_are_created_edited_filtered_and_deleted() {
     fails(&world, "owner", "workspace create other --project shoq", 1, "did you mean shop?");
     fails(&world, "reader", "workspace create other", 1, "error");
 
-    for change in [
-        "workspace edit net --auto-apply",
-        "workspace delete net -y",
-        "variable set a b -w net",
-        "team-access set net readers admin",
-    ] {
+    for change in
+        ["workspace edit net --auto-apply", "workspace delete net -y", "team-access set net readers admin"]
+    {
         fails(&world, "owner", change, 1, "signalbox.hcl:");
     }
+    fails(&world, "admin", "variable set a b -w net", 1, "signalbox.hcl:");
     ok(&world, "workspace lock store");
     fails(&world, "owner", "workspace delete store", 2, "--yes");
     fails(&world, "owner", "workspace delete store --yes", 1, "--force");

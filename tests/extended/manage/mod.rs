@@ -20,6 +20,7 @@ mod pull_request_numbers;
 mod real_plans;
 mod runs_and_states;
 mod same_words;
+mod team_variables;
 mod waiting_plans;
 
 use std::io::Write as _;

@@ -65,6 +65,7 @@ impl Reader {
             access: self.user.access(workspace),
             as_written: !self.user.is_terraform,
             may_force_delete: self.user.authorizer.may_force_delete(self.user.principal(), workspace),
+            may_set_variables: self.api.admin().may_set_variables(self.user.principal(), workspace),
             tags: context.tags.get(&workspace.id.to_string()),
             settings: context.settings.get(&workspace.id),
             current_run: context.current.get(&workspace.id),

@@ -21,13 +21,14 @@ pub(crate) struct View<'a> {
     pub(crate) definition: Option<FileDefinition>,
 }
 
-const PERMISSIONS: [(&str, Rights); 8] = [
+const PERMISSIONS: [(&str, Rights); 9] = [
     ("can-read", Rights::READ),
     ("can-update", Rights::UPDATE),
     ("can-destroy", Rights::DELETE),
     ("can-create-workspace", Rights::CREATE_WORKSPACES),
     ("can-move-workspace", Rights::CREATE_WORKSPACES),
     ("can-manage-tags", Rights::UPDATE),
+    ("can-manage-varsets", Rights::MANAGE_VARIABLE_SETS),
     ("can-read-teams", Rights::READ),
     ("can-manage-teams", Rights::MANAGE_ACCESS),
 ];

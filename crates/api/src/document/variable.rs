@@ -12,7 +12,7 @@ use wire::{
 use super::user::entropy;
 
 fn attributes(variable: &VariableView) -> VariableAttributes {
-    let VariableView { id, key, category, description, hcl, value, updated_at } = variable.clone();
+    let VariableView { id, key, category, description, hcl, value, updated_at, ignored } = variable.clone();
     // Config file variables have no timestamp, so the value determines the version.
     let version = match updated_at {
         Some(at) => at.as_nanosecond().to_string(),
@@ -27,6 +27,7 @@ fn attributes(variable: &VariableView) -> VariableAttributes {
         hcl,
         updated_at,
         version_id: hex::encode(entropy("variable version", &format!("{id}/{version}"))),
+        signalbox: ignored.map(|ignored| wire::VariableExtension { ignored }),
     }
 }
 

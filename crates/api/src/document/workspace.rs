@@ -25,6 +25,8 @@ pub(crate) struct View<'a> {
     pub(crate) access: WorkspacePermissionSet,
     /// Whether the caller may delete the workspace while it still manages resources.
     pub(crate) may_force_delete: bool,
+    /// See [`admin::Admin::may_set_variables`].
+    pub(crate) may_set_variables: bool,
     /// Whether settings are shown as they were written, instead of as they take effect.
     pub(crate) as_written: bool,
     /// The workspace's tag names, with empty values.
@@ -44,13 +46,9 @@ pub(crate) fn holder(current_run: Option<&Run>) -> Option<RunId> {
 }
 
 /// Computes the `permissions` attribute. Config file workspaces cannot be updated through the API.
-fn permissions(
-    access: WorkspacePermissionSet,
-    workspace: &Workspace,
-    may_force_delete: bool,
-) -> WorkspacePermissions {
+fn permissions(workspace: &Workspace, view: &View) -> WorkspacePermissions {
     let origin = workspace.origin;
-    let may = |action| access.allows(action);
+    let may = |action| view.access.allows(action);
     let manages = may(Action::Manage) && origin == Origin::Api;
     let deletes = may(Action::Delete) && workspace.is_deletable();
     WorkspacePermissions {
@@ -68,10 +66,10 @@ fn permissions(
         can_read_settings: may(Action::Read),
         can_update: manages,
         can_destroy: deletes,
-        can_force_delete: deletes && may_force_delete,
+        can_force_delete: deletes && view.may_force_delete,
         can_manage_tags: may(Action::Manage),
         can_read_variable: may(Action::ReadVariables),
-        can_update_variable: may(Action::WriteVariables) && origin == Origin::Api,
+        can_update_variable: may(Action::WriteVariables) && view.may_set_variables,
         can_manage_run_tasks: may(Action::ManageRunTasks),
         can_manage_assessments: manages,
         can_read_assessment_results: may(Action::Read),
@@ -183,7 +181,7 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
         commands: settings.map(|settings| commands(settings, view.access)).unwrap_or_default(),
         latest_change_at: latest_change,
         actions: WorkspaceActions { is_destroyable: workspace.is_deletable() },
-        permissions: permissions(view.access, workspace, view.may_force_delete),
+        permissions: permissions(workspace, view),
         signalbox: WorkspaceExtension {
             state_kept_by: workspace.state_storage.as_ref().map(state_backend_name),
             state_location: None,
@@ -303,6 +301,7 @@ mod tests {
                 organization: "acme",
                 access,
                 may_force_delete: false,
+                may_set_variables: workspace.origin == Origin::Api,
                 as_written: true,
                 tags: None,
                 settings: Some(&settings),
@@ -354,6 +353,7 @@ mod tests {
                 organization: "acme",
                 access: WorkspacePermissionSet::READ,
                 may_force_delete: false,
+                may_set_variables: false,
                 as_written: true,
                 tags: None,
                 settings: Some(&settings),

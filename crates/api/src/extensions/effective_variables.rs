@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use config::WorkspaceConfig;
-use store::{Object, ObjectFilter, Origin, Variable, VariableCategory, VariableValue};
+use engine::{Ignored, Slot};
+use store::{Object, Origin, Variable, VariableCategory, VariableValue};
 use wire::{EffectiveVariable, EffectiveVariables};
 
 use crate::jsonapi::Result;
@@ -13,18 +14,35 @@ use crate::operation::{AuthorizedRequest, OnWorkspace, Plain};
 #[derive(Default)]
 struct Definitions(BTreeMap<(bool, String), EffectiveVariable>);
 
+const fn category(is_environment: bool) -> VariableCategory {
+    if is_environment { VariableCategory::Env } else { VariableCategory::Terraform }
+}
+
 impl Definitions {
     /// Overrides the earlier definitions of the key.
     fn add(&mut self, is_environment: bool, key: &str, value: Option<String>, source: String) {
         let id = (is_environment, key.to_owned());
         let overrides =
             self.0.remove(&id).map(|old| [vec![old.source], old.overrides].concat()).unwrap_or_default();
-        let category = if is_environment { VariableCategory::Env } else { VariableCategory::Terraform };
-        let category = category.as_str().to_owned();
+        let category = category(is_environment).as_str().to_owned();
         self.0.insert(
             id,
             EffectiveVariable { key: key.to_owned(), category, value, source, overrides, fixed: false },
         );
+    }
+
+    /// Shows a team's variable under the definition of the config file that replaces it.
+    fn add_overridden(&mut self, variable: &Variable, source: String, place: &str) {
+        let slot = Slot::of(variable);
+        let fills_slot =
+            |(is_environment, key): &&(bool, String)| Slot::new(category(*is_environment), key) == slot;
+        let id = self.0.keys().find(fills_slot).cloned().unwrap_or_else(|| {
+            // The file has only the name of a variable file, and not its values.
+            let is_environment = variable.category == VariableCategory::Env;
+            self.add(is_environment, &variable.key, None, place.to_owned());
+            (is_environment, variable.key.clone())
+        });
+        self.0.entry(id).and_modify(|winner| winner.overrides.push(source));
     }
 
     fn add_block(&mut self, block: &WorkspaceConfig) {
@@ -56,30 +74,32 @@ pub(super) async fn list(
     _: AuthorizedRequest,
 ) -> Result<Plain<EffectiveVariables>> {
     let (store, config) = (reader.api.store(), reader.api.engine().config());
-    let (own, block): (Vec<Object<Variable>>, _) = match workspace.origin {
-        Origin::ConfigFile => {
-            (Vec::new(), config.workspaces.get(&workspace.name).filter(|_| workspace.removed_at.is_none()))
-        }
-        Origin::Api => (store.all_matching(&ObjectFilter::within(workspace.id)).await?, None),
+    let is_in_file = workspace.origin == Origin::ConfigFile && workspace.removed_at.is_none();
+    let block = config.workspaces.get(&workspace.name).filter(|_| is_in_file);
+    let stored = reader.api.admin().stored_variables(&workspace).await?;
+    let sets = || stored.sets.iter().map(|applied| &applied.set);
+    let source = |parent: &String| match sets().find(|set| set.id.to_string() == *parent) {
+        Some(set) if set.data.priority => format!("priority set {}", set.name()),
+        Some(set) => format!("variable set {}", set.name()),
+        None => "workspace".to_owned(),
     };
-    let sets = store.variable_sets_of(&workspace).await?;
-    let (layers, mut definitions) = (engine::layers(&sets), Definitions::default());
-    for Object { parent, data, .. } in layers.around(&own) {
-        let source = match sets.iter().map(|applied| &applied.set).find(|set| set.id.to_string() == *parent) {
-            Some(set) if set.data.priority => format!("priority set {}", set.name()),
-            Some(set) => format!("variable set {}", set.name()),
-            None => "workspace".to_owned(),
-        };
+    let mut definitions = Definitions::default();
+    for Object { parent, data, .. } in stored.by_precedence() {
         let value = match &data.value {
             VariableValue::Clear(text) => Some(text.clone()),
             VariableValue::Sensitive(_) | VariableValue::Unlisted(_) => None,
         };
-        definitions.add(data.category == VariableCategory::Env, &data.key, value, source);
+        definitions.add(data.category == VariableCategory::Env, &data.key, value, source(parent));
     }
     if let Some(block) = block {
         definitions.add_block(block);
     }
-    for key in layers.fixed_keys() {
+    for (Object { parent, data, .. }, why) in &stored.ignored {
+        if let Ignored::Overridden(place) = why {
+            definitions.add_overridden(data, source(parent), place);
+        }
+    }
+    for key in engine::layers(&stored.sets).fixed_keys() {
         definitions.0.entry((false, key)).and_modify(|variable| variable.fixed = true);
     }
     let had_secrets = store.state_binding(workspace.id).await?.had_secrets;

@@ -195,6 +195,10 @@ async fn links(on: &Reader, set: &Object<VariableSet>, related: &Related) -> Res
     Ok(vec![(Link::VariableSet, targets)])
 }
 
+fn targets_of(links: &Links) -> Vec<String> {
+    links.iter().flat_map(|(_, targets)| targets).cloned().collect()
+}
+
 /// Parses the variables to create along with a set.
 fn new_variables(related: &Related) -> Result<Vec<admin::VariableChange>> {
     let described = related.get("vars").map(RelatedTo::all).unwrap_or_default();
@@ -223,7 +227,7 @@ async fn create(
     let new = Object::new(on.organization, parent, name, set, on.reader.api.engine().now());
     let links = links(&on.reader, &new, &data.relationships).await?;
     let admin = on.reader.api.admin();
-    admin.check_new_variables(&variables).await?;
+    admin.check_new_variables(&new, &targets_of(&links), &variables).await?;
     let caller = on.reader.user.principal();
     let created = admin.create_object(new).await?;
     let filled = async {
@@ -262,7 +266,7 @@ async fn change(
         Ok(())
     };
     let admin = on.reader.api.admin();
-    let targets = Vec::from_iter(links.iter().flat_map(|(_, targets)| targets).cloned());
+    let targets = targets_of(&links);
     let update = admin.update_linked_object(on.set.id, links, change);
     let changed = admin.change_variable_set(on.reader.user.principal(), &on.set, &targets, update).await?;
     on.reader.variable_set(&changed, &request.include).await

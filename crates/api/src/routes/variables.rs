@@ -1,8 +1,8 @@
-//! Workspace variables. Those defined in the config file are read-only.
+//! Workspace variables. Those that the config file defines are read-only.
 
 use admin::{VariableChange, VariableView};
 use lifecycle::id::WorkspaceId;
-use store::{Object, VariableCategory, Workspace};
+use store::{VariableCategory, Workspace};
 use wire::{Body, Many, One, Patch, VariableAttributes, VariableSettings};
 
 use super::organizations::invalid_attribute;
@@ -93,7 +93,7 @@ pub(super) fn change_of(settings: VariableSettings) -> Result<VariableChange> {
 }
 
 async fn documents(reader: &Reader, workspace: &Workspace) -> Result<Many<VariableAttributes>> {
-    let all = reader.api.admin().variables_of(workspace).await?;
+    let all = reader.api.admin().listed_variables(workspace).await?;
     Ok(all.iter().map(|one| variable::of_workspace(workspace, one)).collect::<Vec<_>>().into())
 }
 
@@ -102,9 +102,9 @@ async fn create_in_workspace(
     workspace: &Workspace,
     settings: VariableSettings,
 ) -> Result<Created<One<VariableAttributes>>> {
-    let admin = reader.api.admin();
-    admin.check_api_managed(workspace)?;
-    let created = admin.create_variable(workspace.organization, workspace.id, change_of(settings)?).await?;
+    let change = change_of(settings)?;
+    let created =
+        reader.api.admin().save_workspace_variable(reader.user.principal(), workspace, None, change).await?;
     Ok(Created(variable::of_workspace(workspace, &VariableView::from(&created)).into()))
 }
 
@@ -113,17 +113,13 @@ async fn list(on: OnWorkspace, _: AuthorizedRequest) -> Result<Many<VariableAttr
 }
 
 async fn list_all(on: OnWorkspace, _: AuthorizedRequest) -> Result<Many<VariableAttributes>> {
-    let admin = on.reader.api.admin();
-    let own = admin.variables_of(&on.workspace).await?;
-    let inherited = admin.inherited_variables(&on.workspace).await?;
-    // Omit variables that a priority set overrides. Terraform 1.14 uses the first duplicate, and later versions the
-    // last.
-    let counts = |own: &&VariableView| {
-        !inherited.iter().any(|(_, one)| (one.category, &one.key) == (own.category, &own.key))
-    };
-    let own = own.iter().filter(counts).map(|one| variable::of_workspace(&on.workspace, one));
-    let inherited = inherited.iter().map(|(set, one)| variable::of_set(*set, one));
-    Ok(own.chain(inherited).collect::<Vec<_>>().into())
+    // Only those that take effect: Terraform 1.14 uses the first duplicate, and later versions the last.
+    let all = on.reader.api.admin().effective_variables(&on.workspace).await?;
+    let documents = all.iter().map(|(set, one)| match set {
+        Some(set) => variable::of_set(*set, one),
+        None => variable::of_workspace(&on.workspace, one),
+    });
+    Ok(documents.collect::<Vec<_>>().into())
 }
 
 async fn create(
@@ -137,25 +133,27 @@ async fn read(on: OnVariable, _: AuthorizedRequest) -> Result<One<VariableAttrib
     Ok(variable::of_workspace(&on.workspace, &on.variable).into())
 }
 
-/// Loads the record of an API-managed variable.
-async fn record(on: &OnVariable) -> Result<Object<store::Variable>> {
-    on.reader.api.admin().check_api_managed(&on.workspace)?;
-    Ok(on.reader.api.store().object(on.variable.id).await?)
-}
-
 async fn change(
     on: OnVariable,
     request: AuthorizedRequest<Body<VariableSettings>>,
 ) -> Result<One<VariableAttributes>> {
-    let before = record(&on).await?;
-    let changed =
-        on.reader.api.admin().change_variable(&before, change_of(request.body.data.attributes)?).await?;
+    let change = change_of(request.body.data.attributes)?;
+    let caller = on.reader.user.principal();
+    let changed = on
+        .reader
+        .api
+        .admin()
+        .save_workspace_variable(caller, &on.workspace, Some(&on.variable), change)
+        .await?;
     Ok(variable::of_workspace(&on.workspace, &VariableView::from(&changed)).into())
 }
 
 async fn remove(on: OnVariable, _: AuthorizedRequest) -> Result<NoContent> {
-    let found = record(&on).await?;
-    on.reader.api.admin().delete_object::<store::Variable>(found.id).await?;
+    on.reader
+        .api
+        .admin()
+        .delete_workspace_variable(on.reader.user.principal(), &on.workspace, &on.variable)
+        .await?;
     Ok(NoContent)
 }
 

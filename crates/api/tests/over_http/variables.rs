@@ -93,7 +93,8 @@ async fn config_file_variables_are_read_only() {
     assert_eq!(shown(1), (json!("zones"), json!("[\"a\", \"b\"]"), json!(true)));
     let one = format!("{all}/{}", listed["data"][1]["id"].as_str().unwrap());
     for (method, path) in [(Method::POST, &all), (Method::PATCH, &one), (Method::DELETE, &one)] {
-        let refused = send(&server, method.clone(), "owner", path, variable(&json!({ "key": "x" }))).await;
+        let refused =
+            send(&server, method.clone(), "owner", path, variable(&json!({ "key": "zones" }))).await;
         assert_eq!(refused.status, 422, "{method}");
         assert!(refused.text().contains("signalbox.hcl:"), "{method}: {}", refused.text());
     }

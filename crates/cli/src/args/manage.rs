@@ -71,21 +71,24 @@ pub(crate) enum VariableSetCommand {
     List,
     /// Show a variable set and what it is attached to
     Show {
-        /// Name or ID of the set
+        /// Name, PROJECT/NAME or ID of the set
         set: String,
     },
     /// Create a variable set
     ///
-    /// Add its variables with `signalbox variable set --variable-set NAME`.
+    /// Add its variables with `signalbox variable set --variable-set NAME`, and give it to workspaces with `attach`.
     Create {
         /// Name of the set
         name: String,
+        /// The project that owns the set. Default: the organization, or your only project if you may not manage its sets
+        #[arg(long, value_name = "PROJECT")]
+        project: Option<String>,
         #[command(flatten)]
         options: SetOptions,
     },
     /// Change a variable set
     Edit {
-        /// Name or ID of the set
+        /// Name, PROJECT/NAME or ID of the set
         set: String,
         /// Rename the set
         #[arg(long, value_name = "NAME")]
@@ -95,7 +98,7 @@ pub(crate) enum VariableSetCommand {
     },
     /// Delete a variable set with its variables
     Delete {
-        /// Name or ID of the set
+        /// Name, PROJECT/NAME or ID of the set
         set: String,
         /// Skip the confirmation prompt
         #[arg(long, short)]
@@ -103,14 +106,14 @@ pub(crate) enum VariableSetCommand {
     },
     /// Attach a variable set to a workspace or a project
     Attach {
-        /// Name or ID of the set
+        /// Name, PROJECT/NAME or ID of the set
         set: String,
         #[command(flatten)]
         scope: ScopeArgs,
     },
     /// Detach a variable set from a workspace or a project
     Detach {
-        /// Name or ID of the set
+        /// Name, PROJECT/NAME or ID of the set
         set: String,
         #[command(flatten)]
         scope: ScopeArgs,

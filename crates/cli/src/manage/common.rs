@@ -50,11 +50,25 @@ pub(super) async fn scope(args: &ScopeArgs, context: &Context) -> Result<Scope, 
 }
 
 pub(super) async fn variable_set(name: &str, context: &Context) -> Result<VariableSet, Failure> {
-    // A user with access to only one project's sets cannot list them, but can use their IDs.
     if name.parse::<lifecycle::id::VariableSetId>().is_ok() {
         return Ok(context.client.variable_set(name).await?.set);
     }
-    names::one_of(context.client.variable_sets().await?, "variable set", name, |set| &set.name)
+    let sets = context.client.variable_sets().await?;
+    let projects = context.client.projects().await?;
+    let full_name =
+        |set: &VariableSet| Some(format!("{}/{}", set.relationships.project(&projects)?.name, set.name));
+    if let Some(set) = sets.iter().find(|set| full_name(set).as_deref() == Some(name)) {
+        return Ok(set.clone());
+    }
+    let namesakes = sets.iter().filter(|set| set.name == name);
+    let namesakes = Vec::from_iter(namesakes.map(|set| full_name(set).unwrap_or_else(|| set.id.clone())));
+    if namesakes.len() > 1 {
+        return Err(Failure::refused(
+            format!("more than one variable set is named {}", terminal::line(name)),
+            format!("name it as {}", terminal::line(&text::listed(&namesakes, "or"))),
+        ));
+    }
+    names::one_of(sets, "variable set", name, |set| &set.name)
 }
 
 /// Prompts before a permanent deletion.

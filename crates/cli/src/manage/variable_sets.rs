@@ -2,19 +2,22 @@
 
 use client::{AttachedSet, Scope};
 use serde_json::{Value, json};
-use wire::{VariableSet, VariableSetSettings};
+use wire::{Project, VariableSet, VariableSetSettings};
 
 use super::common::{self, patch, variable_set};
 use crate::args::manage::{SetOptions, VariableSetCommand};
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::names;
 
 pub(crate) async fn run(command: VariableSetCommand, context: &Context) -> Result<(), Failure> {
     let (client, output) = (&context.client, context.output);
+    let projects = client.projects().await?;
     let (id, done) = match command {
         VariableSetCommand::List => {
             let columns = [
                 ("NAME", "name"),
+                ("OWNER", "owner"),
                 ("VARIABLES", "variable_count"),
                 ("WORKSPACES", "workspace_count"),
                 ("PROJECTS", "project_count"),
@@ -26,17 +29,19 @@ pub(crate) async fn run(command: VariableSetCommand, context: &Context) -> Resul
                 output,
                 "variable_sets",
                 columns,
-                client.variable_sets().await?.iter().map(shape).collect(),
+                client.variable_sets().await?.iter().map(|set| shape(set, &projects)).collect(),
             );
         }
         VariableSetCommand::Show { set } => {
-            let shape = details(&client.variable_set(&variable_set(&set, context).await?.id).await?);
+            let shape =
+                details(&client.variable_set(&variable_set(&set, context).await?.id).await?, &projects);
             if output.json {
                 return output.document(&shape, false);
             }
             let fields = [
                 "name",
                 "id",
+                "owner",
                 "description",
                 "global",
                 "priority",
@@ -61,8 +66,15 @@ pub(crate) async fn run(command: VariableSetCommand, context: &Context) -> Resul
             client.delete_variable_set(&set.id).await?;
             return common::report_deleted(output, &set.id, &set.name);
         }
-        VariableSetCommand::Create { name, options } => {
-            (client.save_variable_set(None, &settings(Some(name), options)).await?.id, "created")
+        VariableSetCommand::Create { name, project, options } => {
+            let project = owning_project(project, context).await?;
+            let set = client.create_variable_set(project.as_deref(), &settings(Some(name), options)).await?;
+            if !set.global && !output.json {
+                output.note(
+                    "it applies to no workspace until you attach it, with `signalbox variable-set attach`",
+                );
+            }
+            (set.id, "created")
         }
         VariableSetCommand::Edit { set, name, options } => {
             let settings = settings(name, options);
@@ -70,7 +82,7 @@ pub(crate) async fn run(command: VariableSetCommand, context: &Context) -> Resul
                 return Err(common::nothing_to_change());
             }
             let id = variable_set(&set, context).await?.id;
-            (client.save_variable_set(Some(&id), &settings).await?.id, "changed")
+            (client.change_variable_set(&id, &settings).await?.id, "changed")
         }
         VariableSetCommand::Attach { set, scope } => {
             let id = variable_set(&set, context).await?.id;
@@ -85,7 +97,25 @@ pub(crate) async fn run(command: VariableSetCommand, context: &Context) -> Resul
         }
     };
     let now = client.variable_set(&id).await?;
-    common::report(output, &details(&now), &format!("{}: {done}", now.set.name))
+    common::report(output, &details(&now, &projects), &format!("{}: {done}", now.set.name))
+}
+
+/// The ID of the project that is to own a new set, or `None` for the organization.
+async fn owning_project(name: Option<String>, context: &Context) -> Result<Option<String>, Failure> {
+    if let Some(name) = name {
+        return names::project_id(&name, context).await.map(Some);
+    }
+    if context.client.can_manage_variable_sets().await? {
+        return Ok(None);
+    }
+    match &context.client.projects_with_managed_sets().await?[..] {
+        [] => Ok(None),
+        [only] => Ok(Some(only.id.clone())),
+        _ => Err(Failure::usage(
+            "you manage the variable sets of several projects",
+            "choose one with --project",
+        )),
+    }
 }
 
 fn settings(
@@ -100,10 +130,12 @@ fn settings(
     }
 }
 
-fn shape(set: &VariableSet) -> Value {
+fn shape(set: &VariableSet, projects: &[Project]) -> Value {
+    let project = set.relationships.project(projects);
     let shape = json!({
         "id": set.id,
         "name": set.name,
+        "owner": project.map_or_else(|| "organization".to_owned(), |project| format!("project {}", project.name)),
         "description": set.description,
         "global": set.global,
         "priority": set.priority,
@@ -114,13 +146,13 @@ fn shape(set: &VariableSet) -> Value {
     common::with_definition(shape, set.signalbox.as_ref())
 }
 
-fn details(attached: &AttachedSet) -> Value {
+fn details(attached: &AttachedSet, projects: &[Project]) -> Value {
     let names = |of_projects: bool| {
         let scopes =
             attached.scopes.iter().filter(|(scope, _)| matches!(scope, Scope::Project(_)) == of_projects);
         scopes.map(|(_, name)| name.as_str()).collect()
     };
-    let mut shape = shape(&attached.set);
+    let mut shape = shape(&attached.set, projects);
     shape["workspaces"] = names(false);
     shape["projects"] = names(true);
     shape

@@ -4,11 +4,12 @@ use client::VariableOwner;
 use serde_json::{Value, json};
 use wire::{Patch, Variable, VariableSettings};
 
-use super::common::{self, check_api_managed, patch};
+use super::common::{self, patch};
 use crate::args::manage::{OwnerArgs, VariableArgs, VariableCommand};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::{names, secret};
+use crate::output::Output;
+use crate::{names, secret, terminal};
 
 pub(crate) async fn run(command: VariableCommand, context: &Context) -> Result<(), Failure> {
     let (client, output) = (&context.client, context.output);
@@ -34,7 +35,9 @@ pub(crate) async fn run(command: VariableCommand, context: &Context) -> Result<(
                 ("HCL", "hcl"),
                 ("DESCRIPTION", "description"),
             ];
-            common::list(output, "variables", columns, variables.iter().map(shape).collect())
+            common::list(output, "variables", columns, variables.iter().map(shape).collect())?;
+            variables.iter().for_each(|variable| note_if_ignored(variable, output));
+            Ok(())
         }
         VariableCommand::Set { variable, value, stdin, sensitive, hcl, description } => {
             let (owner, mut known) = in_category(&variable, context).await?;
@@ -56,6 +59,7 @@ pub(crate) async fn run(command: VariableCommand, context: &Context) -> Result<(
                 hcl: patch(hcl),
             };
             let saved = client.save_variable(&owner, id, &settings).await?;
+            note_if_ignored(&saved, output);
             let done = if id.is_some() { "changed" } else { "created" };
             common::report(output, &shape(&saved), &format!("{}: {done}", saved.key))
         }
@@ -79,8 +83,17 @@ async fn owner(args: &OwnerArgs, to_change: bool, context: &Context) -> Result<V
         return Ok(VariableOwner::Set(set.id));
     };
     let workspace = names::workspace(name, context).await?;
-    if to_change {
-        check_api_managed(&workspace)?;
+    if to_change
+        && !workspace.permissions.can_update_variable
+        && let Some(place) = &workspace.signalbox.defined_at
+    {
+        return Err(Failure::refused(
+            format!(
+                "{} is defined in the config file, so only the admins of its project can set its variables",
+                workspace.name
+            ),
+            format!("ask one of them, or change it at {}", terminal::line(place)),
+        ));
     }
     Ok(VariableOwner::Workspace(workspace.resource.id))
 }
@@ -93,11 +106,24 @@ async fn in_category(
     let owner = owner(&variable.owner, true, context).await?;
     let mut known = context.client.variables_in(&owner).await?;
     known.retain(|one| one.category == category(variable));
+    // The config file may have overridden one of the same key, which can still be deleted.
+    if known.iter().any(|one| one.key == variable.key && one.updated_at.is_some()) {
+        known.retain(|one| one.updated_at.is_some());
+    }
     Ok((owner, known))
 }
 
+fn note_if_ignored(variable: &Variable, output: Output) {
+    if let Some(extension) = variable.signalbox.as_ref().filter(|_| !output.json) {
+        output.note(&terminal::line(&format!(
+            "the team's value for {} is {}",
+            variable.key, extension.ignored
+        )));
+    }
+}
+
 fn shape(variable: &Variable) -> Value {
-    json!({
+    let mut shape = json!({
         "id": variable.id,
         "key": variable.key,
         "value": variable.value,
@@ -105,5 +131,9 @@ fn shape(variable: &Variable) -> Value {
         "hcl": variable.hcl,
         "sensitive": variable.sensitive,
         "description": variable.description,
-    })
+    });
+    if let Some(extension) = &variable.signalbox {
+        shape["ignored"] = extension.ignored.as_str().into();
+    }
+    shape
 }

@@ -8,7 +8,7 @@ use lifecycle::State;
 use lifecycle::access::DAEMON;
 use lifecycle::approvals::{Authors, Contributions};
 use lifecycle::id::ConfigurationVersionId;
-use store::{PageRequest, Run, RunFilter};
+use store::{PageRequest, Run, RunFilter, VariableEdit};
 
 use super::contributors;
 use crate::context::Context;
@@ -63,6 +63,7 @@ async fn add_all(
 ) -> Result<(), Error> {
     add_own(context, run, code, &mut found.all).await?;
     add_causes(context, run, found).await?;
+    add_editors(context, run, &mut found.all).await?;
     let filter = RunFilter { workspace: Some(run.workspace), ..RunFilter::default() };
     let newest = context.store.newest_runs(&filter, PageRequest::first(MAX_EARLIER)).await?.items;
     let earlier = newest.iter().filter(|other| other.seq < run.seq && !other.facts.plan_only);
@@ -73,6 +74,30 @@ async fn add_all(
             add_causes(context, other, found).await?;
         }
     }
+    Ok(())
+}
+
+/// Adds those who have changed the workspace's variables, or its project's sets, since their values were last applied. A plan
+/// without changes needs no approval, so it does not count.
+async fn add_editors(context: &Context, run: &Run, all: &mut Vec<Authors>) -> Result<(), Error> {
+    let owners =
+        [run.workspace.to_string(), context.store.workspace(run.workspace).await?.project.to_string()];
+    let edits = context.store.tracked_of::<VariableEdit>(Some(&owners)).await?;
+    if edits.is_empty() {
+        return Ok(());
+    }
+    let filter = RunFilter {
+        workspace: Some(run.workspace),
+        states: Some(vec![State::Applied]),
+        ..RunFilter::default()
+    };
+    let applied = context.store.newest_runs(&filter, PageRequest::first(MAX_EARLIER)).await?.items;
+    let had_all = |other: &&Run| {
+        !other.is_partial() && other.options.variable_names.is_empty() && other.options.state_edit.is_none()
+    };
+    let since = applied.iter().find(had_all).map(|other| other.created_at);
+    let recent = edits.iter().filter(|(_, edit)| since.is_none_or(|since| edit.at >= since));
+    all.extend(recent.map(|(_, edit)| Authors::user(&edit.by)));
     Ok(())
 }
 

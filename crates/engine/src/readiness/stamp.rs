@@ -9,7 +9,7 @@ use serde_json::Value;
 use store::{Digest, Settings};
 
 /// The settings that a plan does not depend on, or that another one stands for. Every other setting counts.
-const EXCEPTIONS: [&str; 17] = [
+const EXCEPTIONS: [&str; 20] = [
     "description",
     "notes",
     "auto-apply",
@@ -25,6 +25,9 @@ const EXCEPTIONS: [&str; 17] = [
     "backend-secrets",
     "chosen-engine",
     "api-environment",
+    "team-environment",
+    "team-variables",
+    "ignored-variables",
     "replaced-environment",
     "fixed-variables",
 ];

@@ -3,17 +3,16 @@
 use std::collections::BTreeSet;
 
 use config::{Config, WorkspaceConfig};
+use lifecycle::id::VariableSetId;
 use serde_json::{Map, Value};
-use store::{Object, ObjectFilter, Store, Variable, VariableCategory, VariableSet};
+use store::{Store, Variable, VariableCategory};
 
 const PREFIX: &str = "TF_VAR_";
 
-/// The variables that any variable set gives a value, also one of the API.
+/// The variables that any variable set gives a value, also one of the API, and those that a team has set in any workspace.
 pub(super) async fn of_sets(store: &Store, config: &Config) -> Result<BTreeSet<String>, store::Error> {
-    let sets = store.readable_objects::<VariableSet>().await?;
-    let parents = Some(sets.iter().map(|set| set.id.to_string()).collect());
-    let stored: Vec<Object<Variable>> =
-        store.all_matching(&ObjectFilter { parents, ..ObjectFilter::default() }).await?;
+    let mut stored = store.readable_objects::<Variable>().await?;
+    stored.retain(|one| one.data.project.is_some() || one.parent.parse::<VariableSetId>().is_ok());
     let stored = stored.iter().filter_map(|one| match one.data.category {
         VariableCategory::Terraform => Some(one.data.key.as_str()),
         _ => one.data.key.strip_prefix(PREFIX),

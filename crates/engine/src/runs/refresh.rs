@@ -117,8 +117,22 @@ impl Context {
 }
 
 fn with_credentials(queued: Settings, current: Settings) -> Settings {
-    let Settings { environment, sensitive_environment, api_environment, ssh_private_key, .. } = current;
-    Settings { environment, sensitive_environment, api_environment, ssh_private_key, ..queued }
+    let Settings {
+        environment,
+        sensitive_environment,
+        api_environment,
+        team_environment,
+        ssh_private_key,
+        ..
+    } = current;
+    Settings {
+        environment,
+        sensitive_environment,
+        api_environment,
+        team_environment,
+        ssh_private_key,
+        ..queued
+    }
 }
 
 /// Only an error that a retry can resolve remains.
@@ -141,6 +155,7 @@ fn at_start(
     if !is_automatic {
         current.variables = queued.variables;
         current.sensitive_variables = queued.sensitive_variables;
+        current.team_variables = queued.team_variables;
         current.fixed_variables = queued.fixed_variables;
     }
     if is_discovered {

@@ -15,6 +15,14 @@ pub fn restrict_for_pull_request(settings: &mut Settings, config: &PullRequestCo
         settings.replaced_environment =
             settings.environment.keys().chain(settings.sensitive_environment.keys()).cloned().collect();
         settings.api_environment.clear();
+        settings.team_environment.clear();
+        // Terraform would prefer a team's variable to the environment's value for it.
+        for input in plain.keys().chain(sensitive.keys()).filter_map(|name| name.strip_prefix("TF_VAR_")) {
+            if settings.team_variables.remove(input) {
+                settings.variables.remove(input);
+                settings.sensitive_variables.remove(input);
+            }
+        }
         settings.has_weaker_environment = true;
         settings.environment = plain.clone().into_iter().collect();
         settings.sensitive_environment =

@@ -26,6 +26,7 @@ use crate::identity;
 use crate::logs::secrets;
 use crate::run_data::snapshot;
 use crate::workspaces::settings::access;
+use crate::workspaces::team_variables::check_reserved;
 
 /// Where a plan executes.
 #[derive(Clone, Copy)]
@@ -41,6 +42,7 @@ pub(super) async fn fetch(
     workspace: &Workspace,
 ) -> Result<JobSpec, StageError> {
     let settings = settings_of(context, run)?;
+    check_reserved(&settings).map_err(StageError::Permanent)?;
     let take = fetch_request(context, run, workspace, &settings).await?;
     let fetch = job::Fetch { access: access(&settings), engine: settings.engine, take };
     spec(context, run, Vec::new(), Work::Fetch(Box::new(fetch))).await
@@ -53,6 +55,7 @@ pub(crate) async fn plan(
     target: Target<'_>,
 ) -> Result<JobSpec, StageError> {
     let settings = settings_of(context, run)?;
+    check_reserved(&settings).map_err(StageError::Permanent)?;
     let setup = setup(context, run, workspace, &settings).await?;
     let identity =
         identity::issue(context, run, workspace, Phase::Plan, &settings, &setup.access.environment).await?;
@@ -83,6 +86,7 @@ pub(crate) async fn plan(
     }
     let module_login = Box::pin(module_login::offer(context, run, &settings, &mut notes)).await?;
     notes.extend(ignored_variables(&settings));
+    notes.extend(team_notes(&settings));
     let state = context.store.current_state(workspace.id).await?;
     let may_create_workspace = setup.access.environment.contains_key(TERRAFORM_WORKSPACE)
         && (run.options.allow_new_state
@@ -211,13 +215,21 @@ async fn setup(
     workspace: &Workspace,
     settings: &Settings,
 ) -> Result<Setup, StageError> {
-    let values = Values::combine(
+    let mut values = Values::combine(
         &settings.variables,
         &settings.sensitive_variables,
         &settings.fixed_variables,
         &settings.run_variables,
         &run.options.command_line_variables,
-    );
+    )
+    .map_err(StageError::Permanent)?;
+    if !settings.command_options.var_files.is_empty() {
+        let is_runs = |key: &String| {
+            settings.run_variables.iter().any(|own| own.key == *key)
+                && !settings.fixed_variables.contains(key)
+        };
+        values.yield_to_files(settings.team_variables.iter().filter(|key| !is_runs(key)));
+    }
     let token = new_token().map_err(StageError::Transient)?;
     context.run_tokens.register(&token, run, workspace);
     Ok(Setup {
@@ -227,7 +239,7 @@ async fn setup(
         run_environment: run_variables(context, run, workspace).await?,
         command_options: settings.command_options.clone(),
         sensitive_backend_config: settings.sensitive_backend_config.clone(),
-        values: values.map_err(StageError::Permanent)?,
+        values,
         address: context.address().to_owned(),
         hostname_aliases: context.config().server.hostname_aliases.clone(),
         token,
@@ -265,6 +277,17 @@ fn ignored_variables(settings: &Settings) -> impl Iterator<Item = String> {
             text::escaped(key)
         )
     })
+}
+
+/// Says which of the team's variables do not reach the run, or its hooks.
+fn team_notes(settings: &Settings) -> impl Iterator<Item = String> {
+    let ignored =
+        settings.ignored_variables.iter().map(|(key, why)| format!("The team's value for {key} is {why}."));
+    let hidden = (!settings.hooks.is_empty() && !settings.team_environment.is_empty()).then(|| {
+        let names = Vec::from_iter(settings.team_environment.iter().cloned());
+        format!("Hooks do not get the team's environment variables: {}.", text::listed(&names, "and"))
+    });
+    ignored.chain(hidden).map(|note| text::escaped(&note) + "\n")
 }
 
 /// The options of `terraform plan` that the run asks for.

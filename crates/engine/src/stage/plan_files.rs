@@ -194,6 +194,7 @@ pub(super) async fn make_durable(context: &Context, run: &Run, run_dir: &RunDir)
         let own = [run_dir.stage_settings(), run_dir.variables(), run_dir.fetch_report()];
         let mut files = own.iter().map(|path| open_required(path)).collect::<Result<Vec<_>, _>>()?;
         files.extend(open_optional(&run_dir.run_variables())?);
+        files.extend(open_optional(&run_dir.team_variables())?);
         // A saved plan must retain its claim on the working directory while other runs proceed.
         for path in claim.iter().flat_map(|claim| claim.ancestors().take(3)) {
             files.push(File::open(path).map_err(cannot)?);

@@ -174,7 +174,14 @@ impl Declaration<'_> {
             } else {
                 VariableValue::Clear(text)
             };
-            let data = Variable { key: key.clone(), category, description: String::new(), hcl, value };
+            let data = Variable {
+                key: key.clone(),
+                category,
+                description: String::new(),
+                hcl,
+                value,
+                project: None,
+            };
             let variable = self.object(object.id, &data.object_name(), data, &set.defined_at);
             self.declared.variables.push(variable);
         }

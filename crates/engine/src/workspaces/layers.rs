@@ -76,6 +76,7 @@ mod tests {
             description: String::new(),
             hcl: false,
             value: VariableValue::Clear(name.to_owned()),
+            project: None,
         };
         let variables = vec![Object::new(organization, set.id, Some(variable.object_name()), variable, now)];
         AppliedSet { set, reach, variables }

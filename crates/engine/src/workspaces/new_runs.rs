@@ -81,7 +81,7 @@ impl WorkspaceSettings {
         block: &WorkspaceConfig,
     ) -> Result<Settings, store::Error> {
         let mut settings = from_config(&self.config(), block);
-        self.add_variables(workspace, &mut settings).await?;
+        self.add_variables(workspace, Some(block), &mut settings).await?;
         Ok(settings)
     }
 

@@ -2,61 +2,12 @@
 //!
 //! The settings of such a workspace disappear with its block, so those of its last run are stored, without secrets.
 
-use std::collections::BTreeMap;
-use std::mem::take;
-
-use serde::{Deserialize, Serialize};
-use store::{AppliedSet, Origin, Settings, Source, VariableSetScope, Workspace};
+use store::{Origin, Settings, Workspace};
 
 use super::declare::variable_names;
-use super::fingerprints::public_url;
-use super::layers::layers;
+use super::last_settings::{LastSettings, suppliers};
 use super::running::WorkspaceSettings;
 use crate::{Refusal, RunRequest};
-
-#[derive(PartialEq, Serialize, Deserialize)]
-struct LastSettings {
-    settings: Settings,
-    /// Each secret that was left out, as `category/key`, with the ID of the variable set that supplied it.
-    secrets: BTreeMap<String, Option<String>>,
-}
-
-/// The ID of the set that supplies each variable, by `category/key`.
-fn suppliers(sets: &[AppliedSet]) -> BTreeMap<String, String> {
-    let layers = layers(sets);
-    let variables = layers.below.into_iter().chain(layers.above);
-    variables.map(|variable| (variable.data.object_name(), variable.parent.clone())).collect()
-}
-
-impl LastSettings {
-    fn new(mut settings: Settings, mut suppliers: BTreeMap<String, String>) -> Self {
-        let variables =
-            take(&mut settings.sensitive_variables).into_keys().map(|key| format!("terraform/{key}"));
-        let environment =
-            take(&mut settings.sensitive_environment).into_keys().map(|key| format!("env/{key}"));
-        let backend =
-            take(&mut settings.sensitive_backend_config).into_keys().map(|key| format!("backend/{key}"));
-        let names = variables.chain(environment).chain(backend);
-        let secrets = names.map(|name| (name.clone(), suppliers.remove(&name))).collect();
-        if let Some(Source::Git { url, .. }) = &mut settings.source {
-            *url = public_url(url);
-        }
-        Self { settings: Settings { auto_apply: false, ssh_private_key: None, ..settings }, secrets }
-    }
-
-    /// The secrets that come neither from the same set as before, nor from one that is attached to the workspace. Another
-    /// global set could have the credentials of a different account.
-    fn missing_secrets(&self, sets: &[AppliedSet]) -> Vec<&str> {
-        let suppliers = suppliers(sets);
-        let is_attached = |id: &String| {
-            sets.iter().any(|one| one.reach == VariableSetScope::Workspace && one.set.id.to_string() == *id)
-        };
-        let missing = self.secrets.iter().filter(|(name, before)| {
-            !suppliers.get(*name).is_some_and(|set| before.as_ref() == Some(set) || is_attached(set))
-        });
-        missing.map(|(name, _)| name.as_str()).collect()
-    }
-}
 
 impl WorkspaceSettings {
     /// Stores the settings of a new run in a workspace of the config file, if they have changed.
@@ -71,8 +22,10 @@ impl WorkspaceSettings {
         {
             return Ok(());
         }
-        let own = self.config().workspaces.get(&workspace.name).map(variable_names).unwrap_or_default();
-        let mut suppliers = suppliers(&self.store.variable_sets_of(workspace).await?);
+        let config = self.config();
+        let block = config.workspaces.get(&workspace.name);
+        let own = block.map(variable_names).unwrap_or_default();
+        let mut suppliers = suppliers(&self.stored_variables(workspace, block).await?);
         suppliers.retain(|name, _| !own.contains(name));
         let last = LastSettings::new(settings.clone(), suppliers);
         if let Some(blob) = self.store.last_settings(workspace.id).await?
@@ -125,17 +78,21 @@ impl WorkspaceSettings {
             ));
         };
         let last: LastSettings = self.store.blobs().read_secret_json(blob).await?;
-        let missing = last.missing_secrets(&self.store.variable_sets_of(workspace).await?);
+        let missing = last.missing_secrets(&self.stored_variables(workspace, None).await?);
         if !missing.is_empty() {
             let needs_block = missing.iter().any(|name| name.starts_with("backend/"));
             return Err(refuse(&format!(
                 "and its secrets are not stored ({}); restore its block{}",
                 missing.join(", "),
-                if needs_block { "" } else { ", or attach a variable set that has them" }
+                if needs_block {
+                    ""
+                } else {
+                    ", set them on the workspace, or attach a variable set that has them"
+                }
             )));
         }
         let mut settings = last.settings;
-        self.add_variables(workspace, &mut settings).await?;
+        self.add_variables(workspace, None, &mut settings).await?;
         let applied = self.store.last_applied_run(workspace.id).await?;
         let configuration_version = request.configuration_version.or_else(|| applied?.configuration_version);
         Ok((settings, RunRequest { configuration_version, ..request.clone() }))

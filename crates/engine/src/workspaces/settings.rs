@@ -11,8 +11,7 @@ use runner::job::Access;
 use runner::variables::literal;
 use serde_json::Value;
 use store::{
-    ExecutionMode, Object, ObjectFilter, Origin, Run, Settings, Source, SshKey, Variable, VariableCategory,
-    Workspace,
+    ExecutionMode, Object, Origin, Run, Settings, Source, SshKey, Variable, VariableCategory, Workspace,
 };
 use versions::{Engine, EngineSettings, Version};
 
@@ -156,18 +155,17 @@ impl WorkspaceSettings {
 
     /// Returns the workspace's current settings, or `None` if it was removed.
     pub async fn of(&self, workspace: &Workspace) -> Result<Option<Settings>, store::Error> {
+        let config = self.config();
+        let block = config.workspaces.get(&workspace.name);
         let own = match workspace.origin {
-            Origin::ConfigFile => {
-                let config = self.config();
-                config.workspaces.get(&workspace.name).map(|block| from_config(&config, block))
-            }
+            Origin::ConfigFile => block.map(|block| from_config(&config, block)),
             Origin::Api => {
                 let settings = self.store.workspace_settings(workspace.id).await?;
                 settings.map(|settings| self.with_server_engine(settings))
             }
         };
         let Some(mut settings) = own else { return Ok(None) };
-        self.add_variables(workspace, &mut settings).await?;
+        self.add_variables(workspace, block, &mut settings).await?;
         for (name, digest) in &settings.backend_secrets {
             settings
                 .sensitive_backend_config
@@ -184,23 +182,33 @@ impl WorkspaceSettings {
     pub(super) async fn add_variables(
         &self,
         workspace: &Workspace,
+        block: Option<&WorkspaceConfig>,
         settings: &mut Settings,
     ) -> Result<(), store::Error> {
         let of_file = settings.clone();
-        let own: Vec<Object<Variable>> = match workspace.origin {
-            Origin::ConfigFile => Vec::new(),
-            Origin::Api => self.store.all_matching(&ObjectFilter::within(workspace.id)).await?,
-        };
-        let sets = self.store.variable_sets_of(workspace).await?;
-        let layers = layers(&sets);
-        for variable in layers.around(&own) {
-            if !has(&of_file, variable.data.category, &variable.data.key) {
-                let text = self.store.blobs().variable_value(&variable.data).await?;
-                let is_operators = self.file_managed.borrow().objects.contains_key(&variable.parent);
-                put(settings, variable, text, is_operators)?;
+        let stored = self.stored_variables(workspace, block).await?;
+        for variable in stored.by_precedence() {
+            let Variable { category, key, .. } = &variable.data;
+            if has(&of_file, *category, key) {
+                continue;
+            }
+            let text = self.store.blobs().variable_value(&variable.data).await?;
+            let is_operators = self.file_managed.borrow().objects.contains_key(&variable.parent);
+            put(settings, variable, text, is_operators)?;
+            let of_team = match category {
+                VariableCategory::Terraform => &mut settings.team_variables,
+                VariableCategory::Env => &mut settings.team_environment,
+            };
+            if workspace.origin == Origin::ConfigFile && stored.is_teams(variable) {
+                of_team.insert(key.clone());
+            } else {
+                of_team.remove(key);
             }
         }
-        settings.fixed_variables = layers.fixed_keys();
+        settings.fixed_variables = layers(&stored.sets).fixed_keys();
+        let ignored =
+            stored.ignored.iter().map(|(variable, why)| (variable.data.key.clone(), why.to_string()));
+        settings.ignored_variables = ignored.collect();
         Ok(())
     }
 }
@@ -369,6 +377,7 @@ pub(crate) fn access(settings: &Settings) -> Access {
     Access {
         environment,
         api_environment,
+        team_environment: settings.team_environment.clone(),
         withholds_machine_credentials: settings.has_weaker_environment,
         withheld_environment: settings.replaced_environment.clone(),
         ssh_private_key: settings.ssh_private_key.clone(),

@@ -17,7 +17,7 @@ use crate::run_files::read_json;
 use crate::stage_settings::StageSettings;
 use crate::state_files::{ERRORED_STATE, REGULAR_STATE};
 use crate::terraform::preamble;
-use crate::{checkouts, identity, reserve};
+use crate::{checkouts, reserve};
 
 pub(super) async fn apply(
     runner: &Runner,
@@ -34,7 +34,7 @@ pub(super) async fn apply(
             if settings.options.unit.is_some() {
                 unit::resolve_root(&mut settings, &run_dir)?;
             }
-            identity::provide(&job.identity, &run_dir, &mut settings.environment)?;
+            settings.provide_identity(&job.identity, &run_dir)?;
             setup::begin_stage(runner, job, owner, &mut settings).await?;
             let steps = install::reinstall_step(runner, job, &settings.terraform())?.into_iter().collect();
             Prepared { settings, steps, notes: String::new() }

@@ -146,7 +146,7 @@ fn for_code(
     // The Terraform binary may be in one of the toolchain directories.
     visible.extend(runner.programs().toolchain.directories().iter().cloned());
     visible.extend(ssh_agent(&stages.environment).chain([run_dir.providers()]));
-    let (used, unused) = passed::files(runner, &stages.environment);
+    let (used, unused) = passed::files(runner, &stages.operators_environment());
     visible.extend(used.into_iter().filter(|file| file.starts_with(&runner.data_dir)));
     hidden.extend(unused);
     let relocated = stages

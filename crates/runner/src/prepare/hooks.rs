@@ -47,7 +47,7 @@ impl Hooks<'_> {
             paths.push(("SIGNALBOX_PLAN_JSON", run_dir.plan_json()));
             fixed.push(run_dir.plan_json());
         }
-        let mut environment = stages.environment.clone();
+        let mut environment = stages.operators_environment();
         environment
             .extend(paths.into_iter().map(|(name, path)| (name.to_owned(), path.display().to_string())));
         let mut confinement = confinement::for_terraform(runner, run_dir, place, stages);

@@ -44,8 +44,10 @@ pub(super) fn provide(
     runner: &Runner,
     owner: &impl Owner,
     run_dir: &RunDir,
-    StageSettings { environment, given, .. }: &mut StageSettings,
+    stages: &mut StageSettings,
 ) -> Result<(), StageError> {
+    let environment = &stages.operators_environment();
+    let given = &mut stages.given;
     let host = runner.host();
     let settings = runner.settings();
     let clouds =
@@ -61,7 +63,11 @@ pub(super) fn provide(
     let (files, texts) = secrets.partition(|value| is_file(value));
     secret_files::add(run_dir, texts, files)?;
     given.paths.extend(passed.iter().flat_map(|(_, value)| paths_in(value, &host.home)));
-    environment.extend(passed.into_iter().map(|(name, value)| (name.clone(), value.clone())));
+    let passed = passed.into_iter().map(|(name, value)| (name.clone(), value.clone()));
+    let (displaced, kept): (Environment, Environment) =
+        passed.partition(|(name, _)| is_overridden(name, &stages.environment));
+    stages.displaced_environment = displaced;
+    stages.environment.extend(kept);
     Ok(())
 }
 

@@ -16,10 +16,10 @@ use crate::private_paths::DaemonPath;
 use crate::run_dir::RunDir;
 use crate::run_files::{write_private, write_private_text};
 use crate::stage_settings::StageSettings;
+use crate::temporary;
 use crate::terraform::Terraform;
 use crate::variables::{Values, WRITE_STEP, WriteRequest};
 use crate::workdir::Workdir;
-use crate::{identity, temporary};
 
 pub(super) const CLI_CONFIG: &str = "TF_CLI_CONFIG_FILE";
 const GIT_SSH: &str = "GIT_SSH_COMMAND";
@@ -49,10 +49,6 @@ pub(super) async fn write(
     };
     let mut environment = environment::for_run(runner.host(), &run_dir, setup)?;
     provide_ssh_key(&run_dir, &setup.access, &mut environment)?;
-    let without_identity = environment.clone();
-    identity::provide(&job.identity, &run_dir, &mut environment)?;
-    let of_identity = environment.keys().filter(|name| !without_identity.contains_key(*name));
-    let protected_variables = hooks::protected_variables(&setup.access, of_identity, passed::names(runner));
     let relocated = job.beside && confinement::can_mount(runner).await;
     // The engine does not run in a unit's own directory, to which the settings' paths are relative.
     let base = match (setup.command_options.terragrunt, relocated) {
@@ -70,6 +66,12 @@ pub(super) async fn write(
         relocated,
         setup.hooks.clone(),
     );
+    stages.team_environment.clone_from(&setup.access.team_environment);
+    let without_identity = stages.environment.clone();
+    stages.provide_identity(&job.identity, &run_dir)?;
+    let of_identity = stages.environment.keys().filter(|name| !without_identity.contains_key(*name));
+    stages.protected_variables =
+        hooks::protected_variables(&setup.access, of_identity, passed::names(runner));
     stages.has_machine_credentials = !setup.access.withholds_machine_credentials;
     stages.given = given::by_settings(runner, setup);
     stages.private_paths = private_paths(runner, job).await?;
@@ -80,7 +82,6 @@ pub(super) async fn write(
     if setup.command_options.terragrunt {
         stages.options.unit = Some(std::mem::replace(&mut stages.root, run_dir.unit_module()));
     }
-    stages.protected_variables = protected_variables;
     stages.write(owner.cipher(), &run_dir)?;
     add_expiring(runner, &run_dir, owner, &mut stages).await?;
     let scope = confinement::read_scope(runner, &run_dir, place, &stages);
@@ -201,6 +202,10 @@ fn write_variables(
     stages: &mut StageSettings,
 ) -> Result<Option<Step>, StageError> {
     write_private(&run_dir.variables(), &values.known)?;
+    if !values.beneath_files.is_empty() {
+        write_private(&run_dir.team_variables(), &values.beneath_files)?;
+        stages.options.var_files.insert(0, run_dir.team_variables().display().to_string());
+    }
     if values.unevaluated.is_empty() {
         return Ok(None);
     }

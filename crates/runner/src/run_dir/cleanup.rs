@@ -84,6 +84,7 @@ impl RunDir {
             self.job(Stage::Plan),
             self.job(Stage::Apply),
             self.variables(),
+            self.team_variables(),
             self.run_variables(),
             self.variables_request(),
             self.ssh_key(),

@@ -161,6 +161,11 @@ impl RunDir {
         self.exchange().join("variables.tfvars.json")
     }
 
+    /// The values that the workspace's variable files override.
+    pub fn team_variables(&self) -> PathBuf {
+        self.exchange().join("team.tfvars.json")
+    }
+
     /// The run's own variables that terraform evaluates.
     pub fn run_variables(&self) -> PathBuf {
         self.exchange().join("run.tfvars")

@@ -10,13 +10,16 @@ use serde_json::Value;
 use super::literal::{MAX_BYTES, literal};
 use super::unevaluated::{Unevaluated, undeclared};
 
-/// The variables of a run. No name is in both maps.
+/// The variables of a run. No name is in two maps.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Values {
     /// Values for the JSON file. It is the last `-var-file`, so the `.tfvars` file cannot override a fixed variable.
     pub(crate) known: BTreeMap<String, Value>,
     /// Expressions for the `.tfvars` file.
     pub(crate) unevaluated: BTreeMap<String, Unevaluated>,
+    /// Values for a file that precedes the workspace's variable files.
+    #[serde(default)]
+    pub(crate) beneath_files: BTreeMap<String, Value>,
 }
 
 impl Values {
@@ -32,7 +35,8 @@ impl Values {
         own: &[RunVariable],
         command_line: &[String],
     ) -> Result<Self, String> {
-        let mut values = Self { known: plain.clone(), unevaluated: BTreeMap::new() };
+        let mut values =
+            Self { known: plain.clone(), unevaluated: BTreeMap::new(), beneath_files: BTreeMap::new() };
         values.known.extend(sensitive.clone());
         let command_line: HashSet<_> = command_line.iter().collect();
         for RunVariable { key, value } in own.iter().filter(|own| !fixed.contains(&own.key)) {
@@ -67,6 +71,11 @@ impl Values {
             }
         }
         Ok(values)
+    }
+
+    /// Lets the workspace's variable files override the values of these names.
+    pub fn yield_to_files<'n>(&mut self, names: impl IntoIterator<Item = &'n String>) {
+        self.beneath_files.extend(names.into_iter().filter_map(|name| self.known.remove_entry(name)));
     }
 }
 

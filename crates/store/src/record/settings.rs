@@ -91,6 +91,15 @@ pub struct Settings {
     /// The names of the environment variables that were set through the API, and not by the operator.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub api_environment: BTreeSet<String>,
+    /// In a workspace of the config file, the names of the environment variables that its project's team set.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub team_environment: BTreeSet<String>,
+    /// The same for Terraform variables.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub team_variables: BTreeSet<String>,
+    /// The team's variables that have no effect, each with the reason.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub ignored_variables: BTreeMap<String, String>,
     /// Whether the environment is the weaker one for pull requests. Set only in the settings of a run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_weaker_environment: bool,

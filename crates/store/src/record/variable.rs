@@ -1,9 +1,10 @@
 //! Variables and variable sets.
 
+use jiff::Timestamp;
 use lifecycle::id;
 use serde::{Deserialize, Serialize};
 
-use super::{Object, ObjectData};
+use super::{Object, ObjectData, Tracked};
 use crate::Digest;
 
 /// A variable's category.
@@ -41,6 +42,28 @@ pub struct Variable {
     pub hcl: bool,
     /// Its value.
     pub value: VariableValue,
+    /// In a workspace of the config file, the project whose team set it. It applies only while the workspace is there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub project: Option<id::ProjectId>,
+}
+
+/// When someone last changed the variables of the workspace or project that owns this record. That makes them an author of its plans.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VariableEdit {
+    /// The principal's name.
+    pub by: String,
+    /// The time of their last change.
+    pub at: Timestamp,
+}
+
+impl Tracked for VariableEdit {
+    const KIND: &'static str = "variable-edit";
+    // The change of the variable does.
+    const AFFECTS_CONSENT: bool = false;
+
+    fn name(&self) -> String {
+        self.by.clone()
+    }
 }
 
 /// A variable's value, stored inline or in a blob.

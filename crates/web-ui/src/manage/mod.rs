@@ -21,8 +21,16 @@ pub(crate) fn routes() -> Router<Site> {
         .route(&workspace("settings/edit"), get(workspace_form::edit).post(workspace_form::update))
         .route(&workspace("settings/tags"), get(settings::edit_tags).post(settings::save_tags))
         .route(&workspace("settings/delete"), get(settings::confirm_deletion).post(settings::delete))
-        .route(&workspace("notifications/{id}"), get(notification::edit).post(notification::save))
-        .route(&workspace("notifications/{id}/delete"), post(notification::delete))
+        .route(
+            &workspace("notifications/{id}"),
+            get(notification::edit::<false>).post(notification::save::<false>),
+        )
+        .route(&workspace("notifications/{id}/delete"), post(notification::delete::<false>))
+        .route(
+            &workspace("project-notifications/{id}"),
+            get(notification::edit::<true>).post(notification::save::<true>),
+        )
+        .route(&workspace("project-notifications/{id}/delete"), post(notification::delete::<true>))
         .route(&workspace("access/{id}"), get(team_access::edit).post(team_access::save))
         .route(&workspace("access/{id}/delete"), post(team_access::revoke))
         .route(&workspace("variables/{id}"), get(variable::edit).post(variable::save))

@@ -1,4 +1,4 @@
-//! The form for a notification of a workspace.
+//! The form for a notification of a workspace or of its project.
 
 use axum::extract::{Form, Path};
 use axum::response::{Redirect, Response};
@@ -6,8 +6,8 @@ use client::{Client, DEFAULT_TRIGGERS, Scope, TRIGGERS};
 use wire::{Notification, NotificationSettings, Patch};
 
 use crate::fields::Submitted;
-use crate::form::{Deletion, Field, FormPage, edited, require_editable};
-use crate::problem::Result;
+use crate::form::{Deletion, Field, FormPage, edited, not_allowed, require_editable};
+use crate::problem::{Result, unless_hidden};
 use crate::session::CurrentUser;
 use crate::workspace_head::{ItemPath, WorkspaceHeader};
 
@@ -56,44 +56,87 @@ fn settings(submitted: &Submitted, current: Option<&Notification>) -> Notificati
     }
 }
 
-async fn form(
-    user: &CurrentUser,
-    path: &ItemPath,
-) -> Result<(Client, WorkspaceHeader, Option<Notification>, FormPage)> {
-    let (client, layout, head) = WorkspaceHeader::of(user, &path.workspace, "settings").await?;
-    head.require_admin("change this workspace's notifications")?;
-    let all = client.notifications(&Scope::Workspace(head.workspace.id.clone())).await?;
-    let found = edited(all, &path.id, |one| &one.id)?;
-    require_editable("notification", found.as_ref().and_then(|one| one.signalbox.as_ref()))?;
-    let deletion = found.as_ref().map(|one| Deletion {
-        path: format!("{}/notifications/{}", head.address, one.id),
-        label: "Delete notification",
-        warning: "No more messages are sent to its URL.",
-    });
-    let title = if found.is_some() { "Edit notification" } else { "New notification" };
-    let form = FormPage::new(layout, title, head.link_to_tab(), fields(found.as_ref())).deletion(deletion);
-    Ok((client, head, found, form))
+/// The notifications of a workspace, or those of its project.
+pub(super) struct Notifications {
+    /// The segment of their forms' paths.
+    pub(super) segment: &'static str,
+    pub(super) all: Vec<Notification>,
+    scope: Scope,
 }
 
-pub(super) async fn edit(user: CurrentUser, Path(path): Path<ItemPath>) -> Result<Response> {
-    form(&user, &path).await?.3.show()
+impl Notifications {
+    /// `None` if the user may not manage them.
+    pub(super) async fn of(
+        client: &Client,
+        head: &WorkspaceHeader,
+        of_project: bool,
+    ) -> Result<Option<Self>> {
+        let (segment, scope) = match head.workspace.relationships.project.to_one() {
+            Some(project) if of_project => ("project-notifications", Scope::Project(project.id.clone())),
+            _ => ("notifications", Scope::Workspace(head.workspace.id.clone())),
+        };
+        Ok(unless_hidden(client.notifications(&scope).await)?.map(|all| Self { segment, all, scope }))
+    }
 }
 
-pub(super) async fn save(
+/// A notification that the user may edit or create.
+struct Target {
+    client: Client,
+    scope: Scope,
+    found: Option<Notification>,
+    form: FormPage,
+    /// The path of the page that lists it.
+    parent: String,
+}
+
+impl Target {
+    async fn of(user: &CurrentUser, path: &ItemPath, of_project: bool) -> Result<Self> {
+        let (client, layout, head) = WorkspaceHeader::of(user, &path.workspace, "settings").await?;
+        let owner = if of_project { "project" } else { "workspace" };
+        let Some(Notifications { segment, all, scope }) =
+            Notifications::of(&client, &head, of_project).await?
+        else {
+            return Err(not_allowed(&format!("change this {owner}'s notifications")));
+        };
+        let found = edited(all, &path.id, |one| &one.id)?;
+        require_editable("notification", found.as_ref().and_then(|one| one.signalbox.as_ref()))?;
+        let deletion = found.as_ref().map(|one| Deletion {
+            path: format!("{}/{segment}/{}", head.address, one.id),
+            label: "Delete notification",
+            warning: "No more messages are sent to its URL.",
+        });
+        let verb = if found.is_some() { "Edit" } else { "New" };
+        let title = format!("{verb} {}notification", if of_project { "project " } else { "" });
+        let form =
+            FormPage::new(layout, title, head.link_to_tab(), fields(found.as_ref())).deletion(deletion);
+        Ok(Self { client, scope, found, form, parent: head.tab_path() })
+    }
+}
+
+pub(super) async fn edit<const OF_PROJECT: bool>(
+    user: CurrentUser,
+    Path(path): Path<ItemPath>,
+) -> Result<Response> {
+    Target::of(&user, &path, OF_PROJECT).await?.form.show()
+}
+
+pub(super) async fn save<const OF_PROJECT: bool>(
     user: CurrentUser,
     Path(path): Path<ItemPath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
-    let (client, head, found, form) = form(&user, &path).await?;
-    let scope = Scope::Workspace(head.workspace.id.clone());
+    let Target { client, scope, found, form, parent } = Target::of(&user, &path, OF_PROJECT).await?;
     let settings = settings(&submitted, found.as_ref());
     let id = found.as_ref().map(|one| one.id.as_str());
-    let save = async { client.save_notification(&scope, id, &settings).await.map(|_| head.tab_path()) };
+    let save = async { client.save_notification(&scope, id, &settings).await.map(|_| parent) };
     form.finish(&submitted, save).await
 }
 
-pub(super) async fn delete(user: CurrentUser, Path(path): Path<ItemPath>) -> Result<Redirect> {
-    let (client, head, ..) = form(&user, &path).await?;
-    client.delete_notification(&path.id).await?;
-    Ok(Redirect::to(&head.tab_path()))
+pub(super) async fn delete<const OF_PROJECT: bool>(
+    user: CurrentUser,
+    Path(path): Path<ItemPath>,
+) -> Result<Redirect> {
+    let target = Target::of(&user, &path, OF_PROJECT).await?;
+    target.client.delete_notification(&path.id).await?;
+    Ok(Redirect::to(&target.parent))
 }

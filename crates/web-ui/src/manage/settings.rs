@@ -3,13 +3,13 @@
 use askama::Template;
 use axum::extract::{Form, Path};
 use axum::response::{Html, Response};
-use client::{Client, Grant, Scope, Workspace};
-use wire::Notification;
+use client::{Client, Grant, Workspace};
 
+use super::notification::Notifications;
 use crate::fields::Submitted;
 use crate::form::{Field, FormPage, invalid, lines};
 use crate::layout::{Layout, page};
-use crate::problem::{Result, unless_hidden};
+use crate::problem::Result;
 use crate::session::CurrentUser;
 use crate::workspace_head::{WorkspaceHeader, WorkspacePath};
 
@@ -20,8 +20,8 @@ struct SettingsPage {
     head: WorkspaceHeader,
     project: String,
     tags: Vec<String>,
-    /// `None` without admin access.
-    notifications: Option<Vec<Notification>>,
+    /// The lists that the user may manage, with their headings.
+    notifications: Vec<(String, Notifications)>,
     grants: Vec<Grant>,
     access: Vec<wire::AccessGrant>,
     of_file: wire::FileSettings,
@@ -31,7 +31,14 @@ pub(super) async fn show(user: CurrentUser, Path(path): Path<WorkspacePath>) -> 
     let (client, layout, head) = WorkspaceHeader::of(&user, &path, "settings").await?;
     let id = &head.workspace.id;
     let Workspace { project, tags, .. } = client.labeled_workspace(id).await?;
-    let notifications = unless_hidden(client.notifications(&Scope::Workspace(id.clone())).await)?;
+    let mut notifications = Vec::new();
+    for (heading, of_project) in [
+        ("Notifications".to_owned(), false),
+        (format!("Notifications for all workspaces of {project}"), true),
+    ] {
+        notifications
+            .extend(Notifications::of(&client, &head, of_project).await?.map(|list| (heading, list)));
+    }
     let grants = client.grants(id).await?;
     let access = client.workspace_access(id).await?;
     let of_file = client.file_settings(id).await?;

@@ -40,10 +40,9 @@ impl Target {
         let (client, layout, owner, parent, base) = if let Some(workspace) = workspace {
             let (client, layout, head) =
                 WorkspaceHeader::of(user, &WorkspacePath { organization, workspace }, "variables").await?;
-            head.require_api_managed(
-                head.workspace.permissions.can_update_variable,
-                "change this workspace's variables",
-            )?;
+            if !head.workspace.permissions.can_update_variable {
+                head.require_api_managed(false, "change this workspace's variables")?;
+            }
             (
                 client,
                 layout,
@@ -63,7 +62,9 @@ impl Target {
                 path.address(),
             )
         };
-        let variable = edited(client.variables_in(&owner).await?, &id, |one| &one.id)?;
+        let mut stored = client.variables_in(&owner).await?;
+        stored.retain(|one| one.updated_at.is_some());
+        let variable = edited(stored, &id, |one| &one.id)?;
         Ok((layout, Self { client, owner, variable, parent, path: format!("{base}/variables/{id}") }))
     }
 

@@ -5,7 +5,7 @@ use axum::extract::{Form, Path};
 use axum::response::{Html, Redirect, Response};
 use client::{AttachedSet, Client, Scope, VariableOwner};
 use serde::Deserialize;
-use wire::{Variable, VariableSet, VariableSetSettings};
+use wire::{Project, Variable, VariableSet, VariableSetSettings};
 
 use crate::fields::Submitted;
 use crate::form::{Deletion, Field, FormPage, NEW, invalid, require, require_editable};
@@ -31,12 +31,46 @@ impl SetPath {
     }
 }
 
-/// Fails if the user may not manage variable sets, or the set is defined in the config file.
+/// The owners whose variable sets a user may manage.
+struct Managed {
+    organization: bool,
+    projects: Vec<Project>,
+}
+
+impl Managed {
+    async fn of(client: &Client) -> Result<Self> {
+        Ok(Self {
+            organization: client.can_manage_variable_sets().await?,
+            projects: client.projects_with_managed_sets().await?,
+        })
+    }
+
+    fn any(&self) -> bool {
+        self.organization || !self.projects.is_empty()
+    }
+
+    fn covers(&self, set: &VariableSet) -> bool {
+        self.organization || set.relationships.project(&self.projects).is_some()
+    }
+
+    /// The choice of a new set's owner, where an empty value is the organization.
+    fn field(&self) -> Field {
+        let organization = self.organization.then_some(("", "The organization"));
+        let projects = self.projects.iter().map(|project| (project.id.as_str(), project.name.as_str()));
+        Field::select("project", "Owner", "", organization.into_iter().chain(projects))
+            .help("A project's admins manage its sets, which apply only within it.")
+    }
+}
+
+/// Fails if the user may not manage the set, or it is defined in the config file.
 pub(super) async fn as_manager(user: &CurrentUser, path: &SetPath) -> Result<(Client, Layout)> {
     let client = user.client.in_organization(&path.organization);
-    require(client.can_manage_variable_sets().await?, "change variable sets")?;
+    let managed = Managed::of(&client).await?;
+    require(managed.any(), "change variable sets")?;
     if path.set != NEW {
-        require_editable("variable set", client.variable_set(&path.set).await?.set.signalbox.as_ref())?;
+        let set = client.variable_set(&path.set).await?.set;
+        require(managed.covers(&set), "change this variable set")?;
+        require_editable("variable set", set.signalbox.as_ref())?;
     }
     Ok((client, Layout::new(user, &path.organization, SECTION)))
 }
@@ -46,16 +80,17 @@ pub(super) async fn as_manager(user: &CurrentUser, path: &SetPath) -> Result<(Cl
 struct ListPage {
     layout: Layout,
     list_path: String,
-    /// `None` if the user may not read variable sets.
-    sets: Option<Vec<VariableSet>>,
+    sets: Vec<VariableSet>,
+    projects: Vec<Project>,
     can_edit: bool,
 }
 
 pub(super) async fn list(user: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
     let client = user.client.in_organization(&organization);
     page(&ListPage {
-        can_edit: client.can_manage_variable_sets().await?,
-        sets: unless_hidden(client.variable_sets().await)?,
+        can_edit: Managed::of(&client).await?.any(),
+        sets: client.variable_sets().await?,
+        projects: client.projects().await?,
         layout: Layout::new(&user, &organization, SECTION),
         list_path: list_path(&organization),
     })
@@ -78,7 +113,7 @@ pub(super) async fn show(user: CurrentUser, Path(path): Path<SetPath>) -> Result
     let AttachedSet { set, scopes, .. } = client.variable_set(&path.set).await?;
     page(&SetPage {
         variables: client.variables_in(&VariableOwner::Set(set.id.clone())).await?,
-        can_edit: set.signalbox.is_none() && client.can_manage_variable_sets().await?,
+        can_edit: set.signalbox.is_none() && Managed::of(&client).await?.covers(&set),
         layout: Layout::new(&user, &path.organization, SECTION),
         list_path: list_path(&path.organization),
         address: path.address(),
@@ -91,13 +126,17 @@ async fn form(user: &CurrentUser, path: &SetPath) -> Result<(Client, FormPage)> 
     let (client, layout) = as_manager(user, path).await?;
     let set = if path.set == NEW { None } else { Some(client.variable_set(&path.set).await?.set) };
     let set = set.as_ref();
-    let fields = vec![
-        Field::line("name", "Name", set.map_or("", |set| &set.name)).required(true),
-        Field::area("description", "Description", set.map_or("", |set| &set.description)),
-        Field::checkbox("global", "Apply to every workspace", set.is_some_and(|set| set.global)),
+    let managed = Managed::of(&client).await?;
+    let mut fields = vec![Field::line("name", "Name", set.map_or("", |set| &set.name)).required(true)];
+    fields.extend(set.is_none().then(|| managed.field()));
+    fields.push(Field::area("description", "Description", set.map_or("", |set| &set.description)));
+    if managed.organization && set.is_none_or(|set| set.relationships.project(&managed.projects).is_none()) {
+        fields.push(Field::checkbox("global", "Apply to every workspace", set.is_some_and(|set| set.global)));
+    }
+    fields.push(
         Field::checkbox("priority", "Priority", set.is_some_and(|set| set.priority))
             .help("Its values override those of runs and API-managed workspaces."),
-    ];
+    );
     let Some(set) = set else {
         let parent = ("Variable sets".to_owned(), list_path(&path.organization));
         return Ok((client, FormPage::new(layout, "New variable set", parent, fields)));
@@ -128,8 +167,12 @@ pub(super) async fn save(
         priority: submitted.toggled("priority"),
     };
     let save = async {
-        let saved =
-            client.save_variable_set(Some(path.set.as_str()).filter(|id| *id != NEW), &settings).await?;
+        let saved = if path.set == NEW {
+            let project = submitted.text("project");
+            client.create_variable_set(Some(project.as_str()).filter(|id| !id.is_empty()), &settings).await?
+        } else {
+            client.change_variable_set(&path.set, &settings).await?
+        };
         Ok(format!("{}/{}", list_path(&path.organization), saved.id))
     };
     form.finish(&submitted, save).await
