@@ -33,7 +33,7 @@ impl Report {
 pub struct Summary {
     /// One line.
     pub line: String,
-    /// The rest of the text, or the last lines of a hook that failed without a report.
+    /// The rest of the text, and the last lines of a hook that failed.
     pub text: String,
     /// An HTTP or HTTPS page with more.
     pub url: Option<String>,

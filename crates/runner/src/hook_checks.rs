@@ -1,6 +1,6 @@
 //! Describes how each hook of an execution ended, without I/O. Whether it failed depends only on its exit status.
 
-use checks::{Check, Report, Source, Verdict};
+use checks::{Check, Report, Source, Summary, Verdict};
 use executor::{ExecutionResult, Outcome, StepEnd, StepResult};
 
 use crate::hook_reports::Reports;
@@ -22,9 +22,6 @@ pub fn of(result: &ExecutionResult, mut reports: Reports, log: &str) -> Vec<Chec
         let (point, name) = steps::hook_of(&step.name)?;
         let read = reports.remove(&step.name).unwrap_or_else(|| Ok(Report::default()));
         let has_problems = read.as_ref().map_or(true, Report::has_problems);
-        let is_silent = read
-            .as_ref()
-            .map_or(true, |read| read.findings.is_empty() && read.summary.text.trim().is_empty());
         let mut report = read.unwrap_or_else(|why| {
             let mut note = Report::default();
             note.summary.line = format!("The report is not shown: {why}");
@@ -35,9 +32,7 @@ pub fn of(result: &ExecutionResult, mut reports: Reports, log: &str) -> Vec<Chec
             None => Verdict::Passed,
             Some(_) if result.interrupted && step.ended != StepEnd::TimeLimit => Verdict::Unfinished,
             Some(why) => {
-                if is_silent {
-                    explain(&mut report, why, step, &last_lines(log, &step.name));
-                }
+                explain(&mut report, why, step, &last_lines(log, &step.name));
                 Verdict::Failed
             }
         };
@@ -72,15 +67,25 @@ fn failure(result: &ExecutionResult, step: &StepResult) -> Option<String> {
     }
 }
 
-/// A program that exits by itself usually says why in its last line.
+/// Adds the hook's last lines to its report, which may not be about the failure.
 fn explain(report: &mut Report, why: String, step: &StepResult, lines: &[&str]) {
+    let has_exited = step.exit_code().is_some_and(|code| code != 0);
     let last = lines.iter().rfind(|line| text::without_colours(line).contains(char::is_alphanumeric));
-    let last = last.filter(|_| step.exit_code().is_some_and(|code| code != 0));
-    let summary = &mut report.summary;
-    if summary.line.is_empty() {
-        summary.line = last.map_or(why, |line| (*line).to_owned());
+    let Summary { line, text, .. } = &mut report.summary;
+    let has_summary = !line.is_empty() || !text.trim().is_empty();
+    let cause = match last {
+        _ if !has_exited => why,
+        _ if has_summary => String::new(),
+        // A program without a report usually says why in its last line.
+        Some(last) if report.findings.is_empty() => (*last).to_owned(),
+        None if !report.findings.is_empty() => String::new(),
+        _ => why,
+    };
+    for part in [cause, lines.join("\n")] {
+        if !text.contains(part.trim()) {
+            *text = format!("{}\n{part}", text.trim_end());
+        }
     }
-    summary.text = if lines == [summary.line.as_str()] { String::new() } else { lines.join("\n") };
 }
 
 /// The end of a step's output. Its start is missing from `log` if the output is long.
@@ -139,13 +144,20 @@ mod tests {
     }
 
     #[test]
-    fn silent_failure_shows_its_own_last_lines() {
+    fn failure_shows_its_own_last_lines() {
+        let findings = vec![Finding::new(Level::Warning, "unused".to_owned())];
+        let found = || Some(Ok(Report { findings: findings.clone(), ..Report::default() }));
+        let mine = || Some(Ok(Report::of_text("mine".to_owned())));
         let failed = || StepEnd::Exited { code: 3 };
         for (ended, report, output, line, text) in [
             (failed(), None, "one\nno tags\n╵\n", "no tags", "one\nno tags\n╵"),
             (failed(), Some(Ok(Report::default())), "no tags\n", "no tags", ""),
             (failed(), None, "", "It exited with 3", ""),
-            (failed(), Some(Ok(Report::of_text("mine".to_owned()))), "noise\n", "mine", ""),
+            (failed(), mine(), "crash\n", "mine", "crash"),
+            (failed(), mine(), "mine\n", "mine", ""),
+            (StepEnd::TimeLimit, mine(), "", "mine", "It reached its time limit"),
+            (failed(), found(), "crash\n", "It exited with 3", "crash"),
+            (failed(), found(), "", "", ""),
             (
                 failed(),
                 Some(Err("it is odd".to_owned())),
