@@ -115,11 +115,9 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
         .iter()
         .flat_map(|outputs| outputs.parse().into_values())
         .filter(|output| output["sensitive"] == true);
-    let prepared = Prepared {
-        root: relative,
-        secrets: sensitive.filter_map(|output| Some(output["value"].as_str()?.to_owned())).collect(),
-    };
-    Ok(write_private(&request.result, &prepared)?)
+    let mut secrets = Vec::new();
+    sensitive.for_each(|output| crate::mask::leaves(&output["value"], &mut secrets));
+    Ok(write_private(&request.result, &Prepared { root: relative, secrets })?)
 }
 
 /// Warns if a value from outside the repository may select another state than the team uses.

@@ -82,7 +82,7 @@ impl PrepareRequest {
 pub(super) struct Prepared {
     /// The root module, relative to the configuration.
     pub(super) root: PathBuf,
-    /// The sensitive strings among the outputs of dependencies. Terragrunt passes them on without that mark.
+    /// The strings and numbers in the sensitive outputs of dependencies. Terragrunt passes them on without that mark.
     pub(super) secrets: Vec<String>,
 }
 
