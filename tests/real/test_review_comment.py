@@ -1,10 +1,12 @@
 """What a pull request's comment shows with `comment = "values"`, and where it and the statuses link."""
 
 import json
+import shutil
 from contextlib import closing
 
 import pytest
 
+from harness import terragrunt
 from harness.forge_stubs import GitHub, GitLab
 from harness.gitea import PASSWORD
 from harness.recordings import recorded_plans
@@ -32,6 +34,13 @@ def start(daemon, connection):
     connect(daemon, connection | {"poll_interval": "1s"})
     daemon.start()
     daemon.cli("vcs", "sync")
+
+
+def restore(daemon, backup):
+    daemon.stop()
+    shutil.rmtree(daemon.data_dir)
+    daemon.admin("restore", backup)
+    daemon.start()
 
 
 @pytest.fixture(params=[GitHub, GitLab])
@@ -168,3 +177,119 @@ def test_credentials_of_another_state_stay_out_of_values_and_errors(daemon, tmp_
             code = remote_state(daemon, "db") + f'resource "terraform_data" "u" {{ input = {value} }}\n'
             number, _ = forge.open(branch, {"envs/app/u.tf": code})
             assert password not in await_comment(forge.comments_of, number, shown)
+
+
+def test_sensitive_outputs_of_a_terragrunt_dependency_stay_out_of_values_and_errors(
+    daemon, scratch, tmp_path
+):
+    def outputs(word):
+        # Neither the names nor the values look like credentials.
+        values = {"id": f'"{word}-north"', "db": f'{{ login = ["{word}-south"], code = 90210417 }}'}
+        blocks = (
+            f'output "{name}" {{\nvalue = {value}\nsensitive = true\n}}\n' for name, value in values.items()
+        )
+        return {"modules/network/main.tf": "".join(blocks) + 'output "pw" { value = "orchard-east" }\n'}
+
+    def app(code):
+        return {
+            "modules/app/main.tf": 'variable "id" {}\nvariable "db" { type = any }\nvariable "pw" {}\n' + code
+        }
+
+    def resource(size):
+        value = f'"{size} ${{var.id}} ${{var.db.login[0]}} ${{var.db.code}} ${{var.pw}}"'
+        return f'resource "terraform_data" "app" {{ input = {value} }}\n'
+
+    unit = terragrunt.INCLUDE + 'terraform { source = "../../modules//app" }\n'
+    unit += 'dependency "network" { config_path = "../network" }\ninputs = dependency.network.outputs\n'
+    files = terragrunt.repository("local", {"path": f"{scratch}/KEY"}) | {"live/app/terragrunt.hcl": unit}
+    with closing(GitHub(tmp_path / "forge")) as forge:
+        forge.clone.push(files | outputs("meadow") | app(resource("small")))
+        for name, vcs in (("network", "push = false"), ("app", VALUES.replace("true", "false"))):
+            watch(daemon, name, forge.clone_url, vcs, working_directory=f"live/{name}", terragrunt=True)
+        start(daemon, forge.connection())
+        daemon.apply("network")
+        daemon.apply("app")
+        # The plans of `app` now replace values that no output has any more.
+        forge.clone.push(outputs("harbour"))
+        daemon.cli("vcs", "sync")
+        daemon.apply("network")
+        invalid = 'resource "terraform_data" "app" { input = cidrhost(var.db.login[0], 1) }\n'
+        for branch, code, shown in (
+            ("value", resource("large"), '"large (sensitive value'),
+            ("error", invalid, "invalid CIDR address: ****"),
+        ):
+            number, head = forge.open(branch, app(code))
+            comment = await_comment(forge.comments_of, number, shown)
+            assert not [word for word in ("meadow", "harbour", "90210417", "orchard") if word in comment]
+        # Chat messages quote this error.
+        assert "harbour" not in run_of(daemon, "app", head).expect("Plan Errored").text()
+
+
+def test_comments_written_after_a_restored_backup_are_found_again(daemon, forge, tmp_path):
+    def propose(size):
+        number, head = forge.open(size, {"envs/prod/main.tf": root(size)})
+        await_status(forge, head, "success")
+        await_comment(forge.comments_of, number, f'"{size}"')
+        return number, head
+
+    watch(daemon, "prod", forge.clone_url, VALUES)
+    start(daemon, forge.connection())
+    daemon.admin("backup", tmp_path / "backup")
+    (still_open, _), (closed, closed_head), (unsigned, _) = map(propose, ("huge", "vast", "giant"))
+    forge.pulls[closed]["state"] = "closed"
+    daemon.stop()
+    [own] = forge.comments_of(still_open)
+    marker, _, text = own.partition("\n")
+    foreign = {
+        forge.comment(still_open, "outsider", own): own,
+        forge.comment(still_open, "bot", other := f"{marker[:-20]}0123456789abcdef -->\n{text}"): other,
+    }
+    # As the last release wrote it.
+    [old] = (one for one in forge.comments.values() if one["number"] == unsigned)
+    old["body"] = old["body"].replace(marker[marker.index("-->") + 3 :], "")
+    forge.visibility = "public"
+
+    restore(daemon, tmp_path / "backup")
+
+    assert "vast" not in await_comment(forge.comments_of, closed, "restored from a backup")
+    assert "giant" not in await_comment(forge.comments_of, unsigned, WITHHELD)
+    wait_for("the withdrawal", lambda: WITHHELD in forge.comments_of(still_open)[0])
+    assert forge.comments_of(still_open)[1:] == list(foreign.values())
+    assert "huge" not in forge.comments_of(still_open)[0]
+    assert forge.statuses(closed_head)["signalbox"][0] == "success"
+
+
+def test_a_second_comment_is_emptied_once_the_forge_allows_the_search(daemon, tmp_path):
+    with closing(GitLab(tmp_path / "forge")) as forge:
+        forge.clone.push(monorepo("prod"))
+        watch(daemon, "prod", forge.clone_url, VALUES)
+        start(daemon, forge.connection())
+        daemon.admin("backup", tmp_path / "backup")
+        number, _ = forge.open("topic", {"envs/prod/main.tf": root("huge")})
+        await_comment(forge.comments_of, number, '"huge"')
+        forge.fault = lambda method, path: (403, {}, "lacks a scope") if path == "/user" else None
+
+        restore(daemon, tmp_path / "backup")
+
+        wait_for("a second comment", lambda: len(forge.comments_of(number)) == 2)
+        wait_for("the refusal", lambda: "lacks a scope" in daemon.cli("vcs", "explain", "prod").stdout)
+        forge.fault = lambda method, path: None
+        daemon.stop()
+        daemon.start()
+        wait_for("an empty comment", lambda: "A later comment replaces" in forge.comments_of(number)[0])
+        assert "huge" not in forge.comments_of(number)[0]
+
+
+def test_gitea_keeps_one_comment_after_a_restore(daemon, repository, tmp_path):
+    repository.clone.push(monorepo("prod"))
+    watch(daemon, "prod", repository.url)
+    start(daemon, {"kind": "gitea", "url": repository.gitea.url, "token": repository.gitea.token})
+    daemon.admin("backup", tmp_path / "backup")
+    repository.clone.push({"envs/prod/main.tf": root("huge")}, "topic")
+    number = repository.open("topic")
+    await_comment(repository.comments, number, "1 to add")
+
+    restore(daemon, tmp_path / "backup")
+
+    head = repository.clone.push({"envs/prod/main.tf": root("vast")}, "topic")
+    await_comment(repository.comments, number, head[:10])

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use lifecycle::Stage;
 use lifecycle::id::RunId;
-use review::{Filter, PlanDiff, Warning, stored_diff};
+use review::{Filter, PlanDiff, Warning};
 use store::{Digest, Run};
 
 use crate::jsonapi::{ApiError, Parameter, Result};
@@ -36,7 +36,7 @@ pub(crate) async fn read(api: &ApiState, run: &Run) -> Result<Option<PlanDiff>> 
     if let Some(json) = api.diffs().get(run.id) {
         return serde_json::from_slice(&json).map(Some).map_err(|error| broken(run.id, &error));
     }
-    let mut diff = match stored(api, run).await? {
+    let mut diff = match engine::stored_plan::diff(api.store(), run).await? {
         Some(diff) => diff,
         None => compare(api, run, digest).await?,
     };
@@ -50,13 +50,6 @@ pub(crate) async fn read(api: &ApiState, run: &Run) -> Result<Option<PlanDiff>> 
         diff
     });
     with_warnings.await.map(Some).map_err(|error| broken(id, &error))
-}
-
-/// The diff from the end of the plan, if it has a usable one.
-async fn stored(api: &ApiState, run: &Run) -> Result<Option<PlanDiff>> {
-    let Some(digest) = run.plan.as_ref().and_then(|plan| plan.diff) else { return Ok(None) };
-    let Some(json) = store::unless_lost(api.store().blobs().read(digest).await)? else { return Ok(None) };
-    async_util::spawn_blocking(move || stored_diff::read(&json)).await.map_err(|error| broken(run.id, &error))
 }
 
 async fn compare(api: &ApiState, run: &Run, digest: Digest) -> Result<PlanDiff> {

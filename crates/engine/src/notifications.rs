@@ -138,7 +138,7 @@ async fn error_for_chat(context: &Context, run: &Run) -> Result<Option<String>, 
     let lines =
         [text::without_colours(error)].into_iter().chain(failed.flat_map(|check| gist(&check.report)));
     let error = Vec::from_iter(lines.filter(|line| !line.is_empty())).join("\n");
-    match context.mask_for_forge(run).await {
+    match context.outbound_mask(run).await {
         Ok(mask) => Ok(Some(chat::excerpt(&mask.message(error)))),
         Err(error) if error.is_transient() => Err(error),
         Err(error) => {

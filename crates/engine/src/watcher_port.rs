@@ -190,13 +190,13 @@ impl WatcherPort {
     }
 
     /// The mask for what is sent to a forge about a run.
-    pub fn mask_for_forge<'a>(&'a self, run: &'a Run) -> Reply<'a, crate::ForgeMask> {
-        Box::pin(self.context.mask_for_forge(run))
+    pub fn outbound_mask<'a>(&'a self, run: &'a Run) -> Reply<'a, crate::OutboundMask> {
+        Box::pin(self.context.outbound_mask(run))
     }
 
-    /// The results of the run's hooks, run tasks and policies, masked with its secrets.
-    pub fn checks<'a>(&'a self, run: &'a Run) -> Reply<'a, Vec<checks::Check>> {
-        Box::pin(async move { Ok(crate::check_results::of(self.store(), &[run]).await?.concat()) })
+    /// The results of each run's hooks, run tasks and policies, masked with its secrets.
+    pub fn checks<'a>(&'a self, runs: &'a [&'a Run]) -> Reply<'a, Vec<Vec<checks::Check>>> {
+        Box::pin(crate::check_results::of(self.store(), runs))
     }
 
     /// Builds the notification deliveries for a journal entry.

@@ -124,9 +124,9 @@ impl Client {
         self.send_to(Request::Get, path).await?.json()
     }
 
-    /// Sends a GraphQL query with one variable, `$id`, and returns its complete `data`.
-    pub(crate) async fn query(&self, query: &str, id: &str) -> Result<Value, Error> {
-        let body = json!({ "query": query, "variables": { "id": id } });
+    /// Sends a GraphQL query with at most one variable, `$id`, and returns its complete `data`.
+    pub(crate) async fn query(&self, query: &str, id: Option<&str>) -> Result<Value, Error> {
+        let body = json!({ "query": query, "variables": id.map_or(json!({}), |id| json!({ "id": id })) });
         // Relative to the REST API's root, which is the host's own on github.com.
         let response = self.send_to(Request::Query(&body), "../graphql").await?;
         self.transport.data_of(&response, &self.token(Purpose::Api).await?)

@@ -185,6 +185,12 @@ impl Forge {
         or_absent(self.accounts.get(login, self.dialect.account_id(&self.client, login)).await)
     }
 
+    /// The ID of the account that writes Signalbox's comments.
+    pub async fn own_account(&self) -> Result<i64, Error> {
+        let id = self.dialect.own_account(&self.client).await?;
+        id.ok_or_else(|| Error::Unexpected("an account without an ID".to_owned()))
+    }
+
     /// Sets a commit status. Repeating this is harmless. Returns the ID of the pipeline that has it, if the forge has pipelines.
     pub async fn set_status(&self, status: Status<'_>) -> Result<Option<u64>, Error> {
         self.dialect.set_status(&self.client, status).await

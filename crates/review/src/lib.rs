@@ -89,7 +89,7 @@ pub use seen::{Seen, ValueChange};
 pub use sensitive::complete_marks;
 pub use steps::{PlanSteps, Step, StepKind};
 pub use summary::Summary;
-pub use unmarked::{remote_credentials, without_generated_words};
+pub use unmarked::{unmarked_credentials, without_generated_words};
 pub use values::Values;
 pub use warning::Warning;
 

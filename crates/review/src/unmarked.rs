@@ -1,5 +1,9 @@
 //! Finds credentials that nothing marks as sensitive, for texts that leave Signalbox and cannot be taken back.
 
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
 use crate::credential::{Name, is_credential};
 use crate::marked::Marked;
 use crate::masked::STARS;
@@ -8,10 +12,18 @@ use crate::{Json, Summary};
 /// What surrounds a value in a message, or divides a URL.
 const DELIMITERS: [char; 14] = ['"', '\'', '`', ',', ';', ':', '=', '@', '/', '\\', '(', ')', '[', ']'];
 
-/// The credentials among the outputs that a plan has read from other states. Terraform drops their marks.
+/// The credentials among a plan's variables, and the outputs that it has read from other states. Terraform drops the marks of
+/// those outputs, and Terragrunt passes outputs and decrypted files as plain variables.
 #[must_use]
-pub fn remote_credentials(plan: &[u8]) -> Vec<String> {
+pub fn unmarked_credentials(plan: &[u8]) -> Vec<String> {
+    #[derive(Default, Deserialize)]
+    struct Inputs {
+        variables: BTreeMap<String, Json>,
+    }
     let mut marked = Marked::default();
+    for (name, variable) in serde_json::from_slice::<Inputs>(plan).unwrap_or_default().variables {
+        marked.add(Name::of(&name), variable.member("value"), &Json::Bool(true));
+    }
     for state in Summary::of(plan).map(|summary| summary.remote_states).unwrap_or_default() {
         marked.add(Name::Other, &state.outputs, &Json::Bool(true));
     }
@@ -63,6 +75,18 @@ mod tests {
         let outputs = json!({ "p": "PgsipcMD7xQ2vK9w", "db": { "password": "hunter2", "host": "db.internal" }, "vpc_id": "vpc-0abc" });
         let source = json!({ "address": "data.a", "mode": "data", "type": "terraform_remote_state", "values": { "outputs": outputs } });
         let plan = json!({ "terraform_version": "1", "prior_state": { "values": { "root_module": { "resources": [source] } } } });
-        assert_eq!(remote_credentials(plan.to_string().as_bytes()), ["PgsipcMD7xQ2vK9w", "hunter2"]);
+        assert_eq!(unmarked_credentials(plan.to_string().as_bytes()), ["PgsipcMD7xQ2vK9w", "hunter2"]);
+    }
+
+    #[test]
+    fn only_credentials_among_variables_are_found() {
+        let variables = json!({
+            "db": { "value": r#"{"host":"db.internal","password":"hunter2"}"# },
+            "api_token": { "value": "letmein" },
+            "image_tag": { "value": "0123456789abcdef0123456789abcdef01234567" },
+            "size": { "value": "db.t3.large" },
+        });
+        let plan = json!({ "terraform_version": "1", "variables": variables });
+        assert_eq!(unmarked_credentials(plan.to_string().as_bytes()), ["hunter2", "letmein"]);
     }
 }

@@ -1,6 +1,7 @@
 //! Extracts the parts of a run's error that are safe to post to a forge. Terraform's messages can quote values, so only
 //! a comment with values has them.
 
+use checks::{Check, Source, Verdict};
 use lifecycle::hook::HookPoint;
 
 /// Prefixes of errors that no upstream apply can resolve.
@@ -27,18 +28,14 @@ pub(crate) fn is_static(summary: &str) -> bool {
     STATIC_ERRORS.iter().any(|known| summary.starts_with(known))
 }
 
-/// The name of the hook that has failed, and the rest of the error.
-pub(crate) fn hook(error: &str) -> Option<(&str, &str)> {
-    let after = |point: HookPoint| error.strip_prefix(point.as_str())?.strip_prefix(" hook ");
-    HookPoint::ALL.into_iter().find_map(after)?.split_once(' ')
-}
-
-/// What failed, in words that a public status may have.
-pub(crate) fn words(error: Option<&str>, stage: &str) -> String {
-    match error.and_then(hook) {
-        Some((name, _)) => format!("The hook {name} failed"),
-        None => format!("The {stage} failed"),
-    }
+/// The name of the hook whose failure has ended a run. One that follows the apply ends nothing.
+pub(crate) fn fatal_hook(checks: &[Check]) -> Option<&str> {
+    let is_fatal = |check: &&Check| {
+        check.source == Source::Hook
+            && check.result == Verdict::Failed
+            && check.when.as_deref() != Some(HookPoint::AfterApply.as_str())
+    };
+    checks.iter().find(is_fatal).map(|check| check.name.as_str())
 }
 
 /// The file and line of the error, such as `main.tf line 3`.
@@ -63,13 +60,18 @@ mod tests {
     }
 
     #[test]
-    fn status_names_a_hook_but_not_its_message() {
-        let errors =
-            ["before_plan hook tests exited with 1: s3cret", "terraform plan exited with 1: a hook b c"];
-        assert_eq!(
-            errors.map(|error| words(Some(error), "plan")),
-            ["The hook tests failed", "The plan failed"]
-        );
+    fn only_a_failed_hook_before_the_apply_ends_a_run() {
+        for (source, when, result, is_fatal) in [
+            (Source::Hook, HookPoint::AfterPlan, Verdict::Failed, true),
+            (Source::Hook, HookPoint::AfterPlan, Verdict::Warned, false),
+            (Source::Hook, HookPoint::AfterApply, Verdict::Failed, false),
+            (Source::Policy, HookPoint::AfterPlan, Verdict::Failed, false),
+        ] {
+            let when = Some(when.as_str().to_owned());
+            let name = "tests".to_owned();
+            let check = Check { source, name, when, result, enforcement: None, report: Default::default() };
+            assert_eq!(fatal_hook(&[check]), is_fatal.then_some("tests"));
+        }
     }
 
     #[test]

@@ -35,6 +35,7 @@ mod pull_requests;
 mod pushes;
 mod records;
 pub mod releases;
+pub mod restored;
 pub mod review_news;
 pub mod reviews;
 pub mod stacks;

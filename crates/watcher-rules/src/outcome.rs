@@ -1,5 +1,6 @@
 //! How runs and held plans are described on a forge.
 
+use checks::Check;
 use lifecycle::catalog::{ClearedBy, ReasonKind};
 use lifecycle::id::RunId;
 use lifecycle::next_step::Situation;
@@ -9,7 +10,7 @@ use store::{PlanSummary, Run};
 use vcs_types::Outcome;
 use vcs_types::StatusState::{Canceled, Failure, Pending, Success};
 
-use crate::failure::depends_on_inputs;
+use crate::failure::{depends_on_inputs, fatal_hook};
 use crate::records::{
     Entry, Failure as Excusable, Flagged, Followed, Forecast, Hold, Merge, Progress, Provisional, PullRequest,
 };
@@ -74,6 +75,14 @@ impl Followed {
             }
             _ => None,
         });
+    }
+
+    /// Names the hook that has ended the run, if one of its `checks` is that.
+    pub fn name_failed_hook(&mut self, checks: &[Check]) {
+        if let Some(name) = fatal_hook(checks) {
+            self.outcome = Outcome::new(Failure, format!("The hook {name} failed"));
+            self.without_match = self.without_match.take().map(|_| self.outcome.description.clone());
+        }
     }
 
     /// Records that a user has waived the plan's failure.
@@ -172,6 +181,16 @@ impl Entry {
     /// The workspace's status. A plan that needs an upstream apply passes, because that apply needs the merge.
     pub fn outcome(&self) -> Outcome {
         self.outcome_described(|_| None)
+    }
+
+    /// Whether [`Self::outcome`] says more of a successful plan than its counts, and that it will need approval.
+    pub(crate) fn has_remark(&self) -> bool {
+        let Forecast { needs_approval: _, is_frozen, flag } = self.forecast;
+        self.ended().is_some_and(|plan| plan.waiver.is_some())
+            || self.refresh().labels().is_some()
+            || self.provisional == Some(Provisional::UpstreamChanges)
+            || self.has_changes() && (is_frozen || flag.is_some())
+            || self.kept_from.is_some()
     }
 
     /// `instead` can replace the run's own description.
@@ -299,8 +318,8 @@ fn of_run(run: &Run, changes: &str) -> Outcome {
             Outcome::new(Failure, "The policy check failed")
         }
         State::PlanErrored(Stage::Tasks) => Outcome::new(Failure, "A run task failed"),
-        State::PlanErrored(_) => Outcome::new(Failure, crate::failure::words(run.error.as_deref(), "plan")),
-        State::ApplyErrored => Outcome::new(Failure, crate::failure::words(run.error.as_deref(), "apply")),
+        State::PlanErrored(_) => Outcome::new(Failure, "The plan failed"),
+        State::ApplyErrored => Outcome::new(Failure, "The apply failed"),
         State::Discarded(Stage::Pending) => Outcome::new(Canceled, "Discarded before it started"),
         State::Discarded(_) => Outcome::new(Canceled, "Discarded"),
         State::Canceled(_) if run.was_withdrawn() => Outcome::new(Canceled, "Discarded"),

@@ -411,10 +411,7 @@ impl PullRequest {
 impl Entry {
     /// The current plan, once it has ended.
     pub(crate) fn ended(&self) -> Option<&Followed> {
-        match &self.progress {
-            Progress::Started(plan) if plan.ended => Some(plan),
-            _ => None,
-        }
+        self.followed().filter(|plan| plan.ended)
     }
 
     /// Whether the current plan has ended with changes.
@@ -433,7 +430,7 @@ impl Entry {
         (self.kept_from, self.stamp, self.has_old_settings) = (None, None, false);
         match std::mem::replace(&mut self.progress, progress) {
             Progress::Started(plan)
-                if plan.outcome.state == StatusState::Success || plan.failure.is_some() =>
+                if matches!(plan.outcome.state, StatusState::Success | StatusState::Failure) =>
             {
                 self.earlier.insert(0, plan);
                 self.earlier.truncate(MAX_EARLIER);
@@ -452,5 +449,34 @@ impl Entry {
             self.replace(Progress::Started(Followed::planning(retry.run)));
             self.kept_from = kept_from;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use vcs_types::Outcome;
+
+    use super::*;
+
+    #[test]
+    fn merge_restores_a_failed_plan_that_was_about_to_be_repeated() {
+        let outcome = Outcome::new(StatusState::Failure, "The plan failed");
+        let failed =
+            Progress::Started(Followed { outcome, ended: true, ..Followed::queued(RunId::generate()) });
+        let mut entry = Entry::new("w", failed.clone());
+        entry.replace(Progress::Held(Hold::AwaitsApply));
+        let id = WorkspaceId::generate();
+        let record = json!({
+            "link": { "number": 1, "title": "", "author": "", "url": "" }, "head": "c", "head_branch": "topic",
+            "base": "main", "draft": false, "trusted": true, "dormant": false, "closed": null,
+            "plans": BTreeMap::from([(id, entry)]), "applies": {}, "outdated": [],
+        });
+        let merge = json!({ "at": "2020-01-01T00:00:00Z", "merged_as": "d", "head_was_planned": true });
+
+        let record: PullRequest = serde_json::from_value(record).unwrap();
+        let closed = record.close(serde_json::from_value(merge).unwrap());
+
+        assert_eq!(closed.plans[&id].progress, failed);
     }
 }

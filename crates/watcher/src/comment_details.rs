@@ -1,8 +1,8 @@
 //! Reads and masks what a pull request's comment shows of one run.
 
-use engine::ForgeMask;
+use engine::OutboundMask;
 use lifecycle::State;
-use review::{PlanDiff, Warning};
+use review::Warning;
 use store::Run;
 use watcher_rules::Entry;
 use watcher_rules::comment::{Details, Line};
@@ -11,8 +11,6 @@ use crate::pull_requests::PullRequests;
 
 /// The maximum number of steps per workspace, before repeated edits are folded.
 const MAX_STEPS: usize = 500;
-/// The values of one plan that are kept. A comment has room for fewer.
-const MAX_VALUE_BYTES: usize = 512 << 10;
 
 /// How much a comment shows of a plan that was compared with a review.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -43,12 +41,12 @@ pub(crate) async fn read(
     extent: Extent,
     has_values: bool,
 ) -> Result<Details, store::Error> {
-    let mask = of.context.mask_for_forge(run).await?;
-    let commit = run.options.commit.as_ref();
+    let mask = of.context.outbound_mask(run).await?;
+    let links = run.options.commit.as_ref().and_then(|commit| commit.links.as_ref());
     let mut details = Details {
         has_values,
-        checks: of.context.checks(run).await?,
-        files: commit.map(|commit| of.link.connection.site.files_url(&of.link.identifier, &commit.sha)),
+        checks: of.context.checks(&[run]).await?.concat(),
+        files: links.and_then(|links| links.files_url.clone()),
         ..Details::default()
     };
     for check in &mut details.checks {
@@ -73,18 +71,14 @@ pub(crate) async fn read(
 async fn add_plan(
     of: &PullRequests<'_>,
     run: &Run,
-    mask: &ForgeMask,
+    mask: &OutboundMask,
     details: &mut Details,
 ) -> Result<(), store::Error> {
-    let max_bytes = if details.has_values { MAX_VALUE_BYTES } else { PlanDiff::MAX_DIFF_BYTES };
-    match mask.diff(of.context.store(), run, max_bytes).await {
+    match mask.diff(of.context.store(), run, details.has_values).await {
         Ok(mut plan) => {
             details.more += plan.truncate(MAX_STEPS);
-            plan.warnings
-                .extend(run.plan.iter().flat_map(|plan| Warning::of_versions(&plan.changed_versions)));
-            if !details.has_values {
-                plan.remove_values();
-            }
+            let versions = run.plan.iter().flat_map(|plan| Warning::of_versions(&plan.changed_versions));
+            plan.warnings.extend(versions.filter(|_| details.has_values));
             details.plan = plan;
         }
         Err(error) if error.is_transient() => return Err(error),

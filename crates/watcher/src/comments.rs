@@ -46,9 +46,12 @@ pub(crate) fn shown<'a>(repository: &Repository, record: &'a PullRequest) -> (En
     (plans, applies)
 }
 
-/// Whether a pull request without a comment needs one for its notes about root modules.
-pub(crate) fn shows_notes(repository: &Repository, record: &PullRequest) -> bool {
-    record.roots.has_notes() && repository.pull_request_settings().any(|config| config.comment.is_on())
+/// Whether a pull request without a comment needs one, for its runs or its notes about root modules.
+pub(crate) fn needs_comment(repository: &Repository, record: &PullRequest) -> bool {
+    let shows_notes = || {
+        record.roots.has_notes() && repository.pull_request_settings().any(|config| config.comment.is_on())
+    };
+    !record.dormant && (shown(repository, record) != (Vec::new(), Vec::new()) || shows_notes())
 }
 
 /// `None` if the workspace does not plan the repository's pull requests.
@@ -142,7 +145,6 @@ impl Comments {
                     details: details.flatten(),
                     is_unread: matches!(details, Some(None)),
                     counts: run.and_then(|run| Some(run.plan.as_ref()?.counts())),
-                    change: run.and_then(|run| run.options.change),
                     names_people: takes_commands || has_values(*id),
                     takes_commands,
                 }

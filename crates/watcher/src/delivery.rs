@@ -17,8 +17,9 @@ use watcher_rules::outbox::{
 use watcher_rules::statuses::{Naming, unresolved, wanted};
 use watcher_rules::{Entry, Hold, PostedComment, PostedStatus, Progress, PullRequest, Pushed};
 
-use crate::comments::{Comments, shown};
+use crate::comments::{Comments, needs_comment};
 use crate::head_pipelines::HeadPipelines;
+use crate::lost_comments::LostComments;
 use crate::posting::{post_comment, post_reply, post_status};
 use crate::pull_requests::PullRequests;
 use engine::repositories::Error;
@@ -47,6 +48,7 @@ pub(crate) struct Settled {
 #[derive(Default)]
 pub(crate) struct Reporter {
     comments: Comments,
+    lost: LostComments,
     pipelines: HeadPipelines,
     order: Order,
     retries: Retries,
@@ -93,10 +95,10 @@ impl Reporter {
         let changes = Changes::between(&wanted, &posted);
         self.forget(of, settled, &changes).await?;
         self.comments.read_visibility(of, settled.listed.map(|(round, _)| round)).await?;
-        crate::sightings::note(of, &settled.records, &posted, |record| self.comment_digest(of, record))
-            .await?;
-        let mut unsent =
-            outdated_comments(of, &settled.records, |record| self.comment_digest(of, record)).await?;
+        let has_listed = settled.listed.is_some() || of.repository.live.listings.error().is_some();
+        Box::pin(self.lost.search(of, has_listed)).await?;
+        let (mut unsent, current) = self.compare_comments(of, &settled.records).await?;
+        crate::sightings::note(of, &settled.records, &posted, &current).await?;
         unsent.extend(unsent_replies(of, &self.retries).await?);
         unsent.extend(changes.send.iter().map(|change| (change.report(), Write::Status(change))));
 
@@ -119,12 +121,12 @@ impl Reporter {
         let refusals: HashMap<_, _> = refusals.collect();
         let refused = |push: &Pushed| Some((push.workspace, (*refusals.get(&push.tip.sha)?).clone()));
         self.refused = settled.pushes.iter().filter_map(refused).collect();
-        Ok(next_write.into_iter().chain(next_lookup).min())
+        Ok(next_write.into_iter().chain(next_lookup).chain(self.lost.retry_at()).min())
     }
 
     /// Why some reports have not been accepted.
     pub(crate) fn error(&self) -> Option<&forge_client::Error> {
-        self.pipelines.error().or(self.retries.error())
+        self.pipelines.error().or(self.retries.error()).or(self.lost.error())
     }
 
     /// The workspaces whose pushes get no statuses, although the repository's other reports may arrive.
@@ -157,6 +159,50 @@ impl Reporter {
             digest = Digest::of_json(&(digest, choices));
         }
         if self.lacks_statuses(record) { Digest::of(digest.as_bytes()) } else { digest }
+    }
+
+    /// The comments to write, and the pull requests whose comments are up to date. Deletes the comment records of pull requests
+    /// that are no longer tracked.
+    async fn compare_comments<'a>(
+        &self,
+        of: &PullRequests<'_>,
+        records: &'a [PullRequest],
+    ) -> Result<(Vec<(Report, Write<'a>)>, HashSet<u64>), store::Error> {
+        let (store, key) = (of.context.store(), &of.repository.key);
+        let mut posted: HashMap<u64, PostedComment> =
+            store.tracked::<PostedComment>(key).await?.into_iter().map(|one| (one.number, one)).collect();
+        let mut outdated = Vec::new();
+        let mut current = HashSet::new();
+        for record in records {
+            let number = record.link.number;
+            let known = posted.remove(&number);
+            match &known {
+                Some(known) if known.digest == Some(self.comment_digest(of, record)) => {
+                    current.insert(number);
+                    continue;
+                }
+                Some(PostedComment { id: Some(_), .. }) => {}
+                _ if self.lost.delays_new_comments() => continue,
+                None if !needs_comment(of.repository, record) => continue,
+                _ => {}
+            }
+            let name = format!("comment {number}");
+            let report = Report {
+                scope: name.clone(),
+                name,
+                commit: record.head.clone(),
+                kind: Kind::Comment,
+                place: Place::Conversation(number),
+            };
+            outdated.push((report, Write::Comment(record, known)));
+        }
+        // The search for lost comments adds records that `records` does not have yet.
+        if !posted.is_empty() {
+            let stored = of.all().await?;
+            posted.retain(|number, _| !stored.contains_key(number));
+        }
+        store.track(posted.values().map(|comment| comment.removed(key)).collect()).await?;
+        Ok((outdated, current))
     }
 
     /// Deletes the records of statuses and pushes that need no further request.
@@ -329,39 +375,4 @@ async fn unsent_replies<'a>(
         }
     }
     Ok(unsent)
-}
-
-/// The comments to write. Deletes the comment records of pull requests that are no longer tracked.
-async fn outdated_comments<'a>(
-    of: &PullRequests<'_>,
-    records: &'a [PullRequest],
-    digest: impl Fn(&PullRequest) -> Digest,
-) -> Result<Vec<(Report, Write<'a>)>, store::Error> {
-    let (store, key) = (of.context.store(), &of.repository.key);
-    let mut posted: HashMap<u64, PostedComment> =
-        store.tracked::<PostedComment>(key).await?.into_iter().map(|one| (one.number, one)).collect();
-    let mut outdated = Vec::new();
-    for record in records {
-        let known = posted.remove(&record.link.number);
-        let is_outdated = match &known {
-            Some(known) => known.digest != Some(digest(record)),
-            None => {
-                shown(of.repository, record) != (Vec::new(), Vec::new())
-                    || crate::comments::shows_notes(of.repository, record)
-            }
-        };
-        if is_outdated && !record.dormant {
-            let name = format!("comment {}", record.link.number);
-            let report = Report {
-                scope: name.clone(),
-                name,
-                commit: record.head.clone(),
-                kind: Kind::Comment,
-                place: Place::Conversation(record.link.number),
-            };
-            outdated.push((report, Write::Comment(record, known)));
-        }
-    }
-    store.track(posted.values().map(|comment| comment.removed(key)).collect()).await?;
-    Ok(outdated)
 }

@@ -34,6 +34,7 @@ mod head_pipelines;
 mod interruptions;
 mod kept_plans;
 mod lookup;
+mod lost_comments;
 mod measure;
 mod modules;
 mod order;

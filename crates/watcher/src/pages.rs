@@ -2,6 +2,7 @@
 
 use engine::repositories::Repository;
 use lifecycle::id::{ChangeId, OrganizationId, RunId, WorkspaceId};
+use watcher_rules::comment::Installation;
 
 use crate::pull_requests::PullRequests;
 
@@ -23,6 +24,10 @@ impl<'a> PullRequests<'a> {
 }
 
 impl Pages<'_> {
+    pub(crate) fn installation(&self) -> Installation<'_> {
+        Installation(&self.organization)
+    }
+
     /// The page of a run, or else of its workspace. `name` serves for a workspace that is no longer watched.
     pub(crate) fn of(&self, id: WorkspaceId, name: &str, run: Option<RunId>) -> String {
         let name = self.repository.watches.get(&id).map_or(name, |watch| &watch.name);

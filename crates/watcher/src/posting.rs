@@ -64,7 +64,7 @@ pub(crate) async fn post_comment(
     let save = async |comment: &PostedComment| {
         of.context.store().track(vec![comment.saved(&of.repository.key)]).await
     };
-    let body = |comment: &PostedComment| format!("{}\n{text}", marker(&comment.nonce));
+    let body = |comment: &PostedComment| of.pages().installation().body(&comment.nonce, text);
     let confirmed = |mut comment: PostedComment, id| {
         comment.offers.publish(offer, sent_at);
         PostedComment { id: Some(id), digest: Some(digest), ..comment }

@@ -201,17 +201,34 @@ impl<'a> PullRequests<'a> {
 
     /// Adds the record of a pull request that was opened and closed between two listings, and links it to the runs of its merge.
     pub(crate) async fn adopt(&self, number: u64) -> Result<(), Error> {
+        let found = self.forge.pull_request(number).await?;
+        let Some(record) = found.and_then(|found| self.closed_record(&found)) else { return Ok(()) };
+        self.change(number, |old| old.is_none().then_some(record)).await?;
+        Box::pin(self.reconcile(false)).await.map(drop)
+    }
+
+    /// Adds the record of a pull request that a restored backup lacks. If it is closed, it keeps the statuses that it has.
+    pub(crate) async fn recover(&self, number: u64) -> Result<(), Error> {
         let Some(found) = self.forge.pull_request(number).await? else { return Ok(()) };
+        match self.closed_record(&found) {
+            Some(record) => {
+                self.change(number, |old| old.or(Some(PullRequest { dormant: true, ..record }))).await
+            }
+            None => self.update(&(found, None), None, false).await,
+        }
+    }
+
+    /// The record of a pull request without plans, unless it is open.
+    fn closed_record(&self, found: &forge_client::PullRequest) -> Option<PullRequest> {
         let (merged_as, merged_at) = match &found.state {
-            PullRequestState::Open => return Ok(()),
+            PullRequestState::Open => return None,
             PullRequestState::Closed => (None, None),
             PullRequestState::Merged { commit, at } => {
                 (Some(commit.as_ref().unwrap_or(&found.head).clone()), *at)
             }
         };
         let closed = Closed { at: self.context.now(), merged_as, merged_at, head_was_planned: false };
-        self.change(number, |old| old.is_none().then(|| self.new_record(&found).close(closed))).await?;
-        Box::pin(self.reconcile(false)).await.map(drop)
+        Some(self.new_record(found).close(closed))
     }
 
     fn refs(&self) -> Result<std::sync::Arc<Refs>, Error> {

@@ -5,6 +5,7 @@ use std::collections::{HashMap, HashSet};
 use engine::repositories::Error;
 use engine::repositories::Ranges;
 use jiff::SignedDuration;
+use lifecycle::State;
 use lifecycle::id::{RunId, WorkspaceId};
 use store::{Digest, Run, Tracked as _, Waiver};
 use vcs_types::{Refs, StatusState};
@@ -311,9 +312,16 @@ impl PullRequests<'_> {
         let due = last_read.recall(&mut group, &versions);
         let runs = store.runs_with(&due).await?;
         let (readiness, due) = (self.context.readiness_by_run(&runs).await?, HashSet::<_>::from_iter(due));
+        let has_errored = |run: &&Run| matches!(run.state, State::PlanErrored(_) | State::ApplyErrored);
+        let errored = Vec::from_iter(runs.values().filter(has_errored));
+        let checks = self.context.checks(&errored).await?;
+        let checks = HashMap::<_, _>::from_iter(errored.iter().map(|run| run.id).zip(checks));
         for followed in group.into_iter().filter(|followed| due.contains(&followed.run)) {
             let run = runs.get(&followed.run);
             followed.update(run, readiness.get(&followed.run));
+            if let Some(checks) = checks.get(&followed.run) {
+                followed.name_failed_hook(checks);
+            }
             if let Some(run) = run.filter(|_| !followed.ended) {
                 last_read.remember(followed, run.version);
             }

@@ -6,6 +6,7 @@ use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use review::Findings;
 use serde::{Deserialize, Serialize};
 use store::Tracked;
+use watcher_rules::restored::Restored;
 use watcher_rules::{Cursor, discovery};
 
 use engine::repositories::{Interruption, Registry};
@@ -16,8 +17,9 @@ pub(crate) const SOURCE: &str = "tfe-configuration-version";
 /// Whether the owner of a record still needs records of this kind.
 pub(crate) fn is_in_use(registry: &Registry, kind: &str, owner: &str) -> bool {
     // The engine maintains these.
-    if [discovery::UNITS, store::FREEZES, store::ACCOUNTS].contains(&owner)
+    if [discovery::UNITS, store::FREEZES, store::ACCOUNTS, Restored::OWNER].contains(&owner)
         || owner.starts_with(&discovery::owner(""))
+        || kind == store::VariableEdit::KIND
     {
         return true;
     }

@@ -288,6 +288,8 @@ pub trait ForgeApi: Send + Sync {
     fn time(&self) -> Option<Timestamp>;
     /// See [`Forge::account_id`].
     async fn account_id(&self, login: &str) -> Result<Option<i64>, forge_client::Error>;
+    /// See [`Forge::own_account`].
+    async fn own_account(&self) -> Result<i64, forge_client::Error>;
     /// See [`Forge::set_status`].
     async fn set_status(&self, status: Status<'_>) -> Result<Option<u64>, forge_client::Error>;
     /// See [`Forge::comments_since`].
@@ -346,6 +348,10 @@ impl ForgeApi for Forge {
 
     async fn account_id(&self, login: &str) -> Result<Option<i64>, forge_client::Error> {
         Self::account_id(self, login).await
+    }
+
+    async fn own_account(&self) -> Result<i64, forge_client::Error> {
+        Self::own_account(self).await
     }
 
     async fn check_permission(&self, writing: Writing) -> Result<(), forge_client::Error> {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::{BufReader, Read};
 
-use review::{Json, MaskedPlan, Review};
+use review::{Json, MaskedPlan, PlanDiff, Review, stored_diff};
 use serde::Deserialize;
 use store::{Blob, Blobs, Digest, Records, Run};
 
@@ -76,6 +76,13 @@ pub async fn read<T: Send + 'static, E: Display>(
     let parse = move || parse(BufReader::new(&mut blob.reader())).map_err(|error| error.to_string());
     let parsed = async_util::spawn_blocking(parse).await.map_err(|_| store::Error::Closed)?;
     parsed.map_err(|reason| store::Error::Damaged { id: format!("plan {json}"), reason })
+}
+
+/// The diff from the end of the run's plan, if it has a usable one.
+pub async fn diff(store: &Records, run: &Run) -> Result<Option<PlanDiff>, store::Error> {
+    let Some(digest) = run.plan.as_ref().and_then(|plan| plan.diff) else { return Ok(None) };
+    let Some(json) = store::unless_lost(store.blobs().read(digest).await)? else { return Ok(None) };
+    async_util::spawn_blocking(move || stored_diff::read(&json)).await.map_err(|_| store::Error::Closed)
 }
 
 /// Returns the run's planned changes, with secrets masked.

@@ -168,7 +168,7 @@ async fn hide_secrets(
         let masked = fingerprint(context, json).await?;
         differences.iter_mut().filter(|one| !masked.contains(&one.address)).for_each(Difference::hide_keys);
     }
-    let mask = context.mask_for_forge(run).await?;
+    let mask = context.outbound_mask(run).await?;
     differences
         .iter_mut()
         .flat_map(|one| [&mut one.address, &mut one.detail])

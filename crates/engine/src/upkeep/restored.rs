@@ -6,9 +6,10 @@ use lifecycle::id::RunId;
 use lifecycle::job::JobEvent;
 use lifecycle::{Event, Stage};
 use store::{
-    ACCOUNTS, AccessChange, Actor, Error, HeldToken, Intent, JobUpdate, Lock, LostApply, RecordError,
-    RunEvent, RunUpdate, Store, Token, TokenSelection, Tracked as _,
+    ACCOUNTS, AccessChange, Actor, Error, HeldToken, Intent, JobUpdate, Lock, LostApply, PageRequest,
+    RecordError, RunEvent, RunFilter, RunUpdate, Store, Token, TokenSelection, Tracked as _,
 };
+use watcher_rules::restored::Restored;
 
 /// The reason why the database may lack recent changes.
 #[derive(Debug, Clone, Copy)]
@@ -36,6 +37,7 @@ pub async fn cancel_unfinished_runs(
     };
     store.flag_restored(None, now).await?;
     hold_tokens(store, now).await?;
+    note_lost_comments(store, recovery, now).await?;
     let lost = store.lost_applies().await?;
     for apply in &lost {
         lock_after_lost_apply(store, apply, &cause, now).await?;
@@ -81,6 +83,19 @@ pub async fn cancel_unfinished_runs(
     }
     store.record_recovery(lost, now).await?;
     Ok(ended)
+}
+
+/// Has the watcher search for the comments that were written in the lost period.
+async fn note_lost_comments(store: &Store, recovery: Recovery, now: Timestamp) -> Result<(), Error> {
+    let current_at = match recovery {
+        Recovery::Restore(taken_at) => taken_at,
+        Recovery::Adoption => {
+            let newest = store.newest_runs(&RunFilter::default(), PageRequest::first(1)).await?;
+            newest.items.first().map_or(Timestamp::UNIX_EPOCH, |run| run.created_at)
+        }
+    };
+    let earlier = store.tracked(Restored::OWNER).await?.pop();
+    store.track(vec![Restored::new(current_at, earlier, now).saved(Restored::OWNER)]).await
 }
 
 /// Any stored token may have been revoked since. Ends the sessions, and holds the others for an owner.

@@ -40,6 +40,7 @@ pub struct Host {
 /// What the daemon knew and had reported when it was backed up.
 #[derive(Clone)]
 pub struct Snapshot {
+    pub at: jiff::Timestamp,
     pub oracle: Oracle,
     pub revisions: Revisions,
     pub forge: Forge,

@@ -65,6 +65,9 @@ pub(crate) trait Dialect: Debug + Sync {
 
     async fn account_id(&self, client: &Client, login: &str) -> Result<Option<i64>, Error>;
 
+    /// The ID of the account that the credentials write as.
+    async fn own_account(&self, client: &Client) -> Result<Option<i64>, Error>;
+
     /// Returns the ID of the pipeline that has the status.
     async fn set_status(&self, client: &Client, status: Status<'_>) -> Result<Option<u64>, Error>;
 

@@ -82,6 +82,10 @@ impl Dialect for Gitea {
         pulls::account_id(client, login).await
     }
 
+    async fn own_account(&self, client: &Client) -> Result<Option<i64>, Error> {
+        Ok(client.get_from_site::<Value>("user").await?["id"].as_i64())
+    }
+
     async fn set_status(&self, client: &Client, status: Status<'_>) -> Result<Option<u64>, Error> {
         pulls::set_status(client, status).await.map(|()| None)
     }

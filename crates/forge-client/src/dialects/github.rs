@@ -99,6 +99,11 @@ impl Dialect for GitHub {
         pulls::account_id(client, login).await
     }
 
+    /// The REST API does not tell an app.
+    async fn own_account(&self, client: &Client) -> Result<Option<i64>, Error> {
+        Ok(client.query("query { viewer { databaseId } }", None).await?["viewer"]["databaseId"].as_i64())
+    }
+
     async fn set_status(&self, client: &Client, status: Status<'_>) -> Result<Option<u64>, Error> {
         pulls::set_status(client, status).await.map(|()| None)
     }
@@ -127,7 +132,7 @@ impl Dialect for GitHub {
     /// The times of the REST API are in seconds, so they can hide an edit.
     async fn is_original(&self, client: &Client, comment: &Comment) -> Result<bool, Error> {
         let query = "query($id: ID!) { node(id: $id) { ... on IssueComment { lastEditedAt } } }";
-        graphql::is_null(&client.query(query, &comment.node).await?["node"], "lastEditedAt")
+        graphql::is_null(&client.query(query, Some(&comment.node)).await?["node"], "lastEditedAt")
     }
 
     /// An internal repository is `private` too.

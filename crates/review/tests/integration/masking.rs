@@ -75,7 +75,6 @@ fn comment(plan: PlanDiff) -> String {
         details: Some(&details),
         is_unread: false,
         counts: None,
-        change: None,
         names_people: true,
         takes_commands: false,
     };

@@ -3,6 +3,8 @@
 use checks::Check;
 use review::PlanDiff;
 
+use crate::failure::{fatal_hook, location};
+
 /// The most lines of an error message.
 const MAX_ERROR_LINES: usize = 10;
 
@@ -35,15 +37,15 @@ impl Details {
 
     /// Adds the run's masked error. A message can quote values, so without those only its place is shown.
     pub fn add_error(&mut self, error: &str) {
-        // The table of checks says as much.
-        let exit = crate::failure::hook(error).and_then(|(_, rest)| rest.strip_prefix("exited with "));
-        if exit.is_some_and(|code| code.parse::<u8>().is_ok()) && self.has_failed_check() {
+        let location = location(error);
+        // The table of checks says as much, unless the error has a place or advice.
+        if fatal_hook(&self.checks).is_some() && location.is_none() && !error.contains('\n') {
             return;
         }
         let lines = if self.has_values {
             Vec::from_iter(error.lines().take(MAX_ERROR_LINES).map(str::to_owned))
         } else {
-            Vec::from_iter(crate::failure::location(error))
+            Vec::from_iter(location)
         };
         let line = |(index, text)| Line::new('!', if index == 0 { "error" } else { "" }, text);
         self.lines.splice(..0, lines.into_iter().enumerate().map(line));

@@ -5,12 +5,12 @@ mod check_table;
 mod details;
 mod edits;
 mod groups;
+mod marks;
 mod rollout;
 mod workspaces;
 
 use std::fmt::Write as _;
 
-use lifecycle::id::ChangeId;
 use review::Counts;
 use vcs_types::Outcome;
 
@@ -19,6 +19,7 @@ use crate::offer::Offer;
 use crate::records::{Entry, Provisional};
 
 pub use details::{Details, Line};
+pub use marks::{Installation, marker};
 pub use rollout::result_after_merge;
 
 /// GitHub allows 65,536 characters, and the other forges more. A table or a list can end a little beyond its room.
@@ -76,8 +77,6 @@ pub struct Row<'a> {
     pub is_unread: bool,
     /// The counts of its plan.
     pub counts: Option<Counts>,
-    /// The run's change, if loaded.
-    pub change: Option<ChangeId>,
     /// Whether the comment may name the users and rules that the run waits for.
     pub names_people: bool,
     /// Whether comments can plan the workspace, and confirm its plans.
@@ -104,13 +103,13 @@ struct Section<'r> {
     shown: Vec<&'r Row<'r>>,
 }
 
-/// The hidden first line, by which Signalbox finds its comment.
-pub fn marker(nonce: &str) -> String {
-    format!("{}{nonce} -->", vcs_types::command::OWN_COMMENT)
-}
-
 /// Why nothing is planned for a pull request, as Markdown.
 pub fn obstacle(record: &crate::PullRequest) -> Option<String> {
+    if record.dormant && record.closed.is_some() {
+        return Some(
+            "Signalbox was restored from a backup that lacks the plans of this pull request".to_owned(),
+        );
+    }
     record.obstacle_naming(&code(&record.base)).map(|outcome| outcome.description)
 }
 

@@ -194,7 +194,7 @@ fn named(rows: &[&Row<'_>]) -> String {
 /// The command for the first row's change, or else for its run. A change refuses to retry a run that a later one has replaced.
 fn cli_command(verb: &str, rows: &[&Row<'_>]) -> Option<String> {
     let first = rows.first()?;
-    Some(code(&match first.change {
+    Some(code(&match first.entry.followed()?.change {
         Some(change) if rows.len() > 1 || verb == "retry" => format!("signalbox change {verb} {change}"),
         _ => format!("signalbox run {verb} {}", first.entry.progress.run()?),
     }))

@@ -25,7 +25,6 @@ fn row_of<'a>(entry: &'a Entry, details: Option<&'a Details>) -> Row<'a> {
         details,
         is_unread: false,
         counts: Some(Counts::default()),
-        change: None,
         names_people: true,
         takes_commands: true,
     }
@@ -135,14 +134,40 @@ fn values_appear_only_for_the_workspaces_that_show_them() {
 
 #[test]
 fn results_are_folded_unless_one_has_a_remark() {
-    let planned = "Planned: 0 to add, 0 to change, 0 to destroy";
-    for (remark, is_folded) in
-        [("", true), ("; the apply will need approval", true), ("; not refreshed", false)]
-    {
-        let entries =
-            ["", remark].map(|end| entry("w", StatusState::Success, &format!("{planned}{end}"), None));
-        let (text, _) = comment(entries.iter().map(|entry| row_of(entry, None)).collect(), vec![]).render();
+    type Edit = fn(&mut Entry, &mut Followed);
+    let cases: [(Edit, bool); 9] = [
+        (|_, _| (), true),
+        (|entry, _| entry.forecast.needs_approval = true, true),
+        (|entry, _| entry.forecast.is_frozen = true, false),
+        (|entry, _| entry.forecast.flag = Some(crate::Flagged::Upstream), false),
+        (|entry, _| entry.kept_from = Some("abc".to_owned()), false),
+        (|entry, _| entry.provisional = Some(Provisional::UpstreamChanges), false),
+        (|_, plan| plan.refresh = lifecycle::Refresh::Skipped, false),
+        (|_, plan| plan.override_policies(), false),
+        (|_, plan| plan.outcome = Outcome::new(StatusState::Canceled, "Canceled"), false),
+    ];
+    for (edit, is_folded) in cases {
+        let outcome = Outcome::new(StatusState::Success, "Planned");
+        let mut plan =
+            Followed { outcome, ended: true, has_changes: true, ..Followed::queued(RunId::generate()) };
+        let plain = Entry::new("w", Progress::Started(plan.clone()));
+        let mut edited = plain.clone();
+        edit(&mut edited, &mut plan);
+        edited.progress = Progress::Started(plan);
+        let counts = Some(Counts { additions: 1, ..Counts::default() });
+        let rows = [&plain, &edited].map(|entry| Row { counts, ..row_of(entry, None) });
+        let (text, _) = comment(rows.into(), vec![]).render();
         assert_eq!(text.contains("<summary>Each workspace"), is_folded, "{text}");
+    }
+}
+
+#[test]
+fn error_of_a_hook_is_shown_only_if_it_adds_to_the_check() {
+    for (error, lines) in [("lint exited with 1", 0), ("lint exited with 1: Invalid, on main.tf line 3", 1)] {
+        let checks = vec![hook("lint", Verdict::Failed, Report::default())];
+        let mut details = Details { has_values: true, checks, ..Details::default() };
+        details.add_error(error);
+        assert_eq!(details.lines.len(), lines);
     }
 }
 

@@ -7,7 +7,6 @@ use vcs_types::StatusState;
 
 use super::Row;
 use crate::markdown::{code, names};
-use crate::records::Forecast;
 
 const MAX_ROWS: usize = 100;
 
@@ -45,11 +44,9 @@ pub(super) fn is_redundant(row: &Row<'_>) -> bool {
     if row.outcome.state == StatusState::Failure {
         return row.details.is_some_and(|details| details.has_failed_check() || !details.lines.is_empty());
     }
-    let approval = Forecast { needs_approval: true, ..Forecast::default() }.words();
-    let (result, remark) = row.outcome.description.split_once("; ").unzip();
-    let changes = result.unwrap_or(&row.outcome.description).strip_prefix("Planned: ");
-    let is_counted = |counts: Counts| changes == Some("no changes") || changes == Some(&counts.to_string());
-    row.counts.is_some_and(is_counted) && (remark.is_none() || remark == approval.as_deref())
+    let Some((plan, counts)) = row.entry.ended().zip(row.counts) else { return false };
+    let changes_only_outputs = plan.has_changes && counts == Counts::default();
+    plan.outcome.state == StatusState::Success && !changes_only_outputs && !row.entry.has_remark()
 }
 
 /// Returns the table, and how many of the rows had room.

@@ -193,6 +193,9 @@ class GitHub(Stub):
         }
 
     def _query(self, body: Document) -> Answer:
+        # `Query.viewer` answers for an app's installation too.
+        if body["query"] == "query { viewer { databaseId } }":
+            return 200, {"data": {"viewer": {"databaseId": ACCOUNTS["bot"]}}}
         # `IssueComment.lastEditedAt` in schema.graphql of octokit/graphql-schema. Errors have the status 200.
         if "node(id: $id) { ... on IssueComment { lastEditedAt } }" not in body["query"]:
             self.problems.append(f"unknown GraphQL query: {body['query']}")

@@ -253,6 +253,9 @@ class GitLab(Stub):
             # "Metadata API", and `API::Metadata`.
             case "GET", ["version"]:
                 return 200, {"version": self.version, "revision": "c401a659d0c"}
+            # "Users API", under "Get the current user".
+            case "GET", ["user"]:
+                return 200, account("username", "bot")
             # "Users API", under "List users".
             case "GET", ["users"]:
                 return 200, [account("username", login) for login in ACCOUNTS if login == query["username"]]

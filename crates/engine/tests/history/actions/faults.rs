@@ -116,7 +116,7 @@ impl World {
         let outside = self.outside.lock();
         let (revisions, forge) = (outside.revisions.clone(), outside.forge.clone());
         let freezes = outside.settings.controls.started.clone();
-        self.backup = Some(Snapshot { oracle: self.oracle.clone(), revisions, forge, freezes });
+        self.backup = Some(Snapshot { at: now(), oracle: self.oracle.clone(), revisions, forge, freezes });
     }
 
     pub fn interrupt_adoption(&mut self) {
@@ -148,7 +148,7 @@ impl World {
         Process::new().run(Box::pin(async {
             let restoring = store::restore(archive, &data_dir, &Default::default()).await.unwrap();
             let store = Store::open(restoring.path()).await.unwrap();
-            engine::cancel_unfinished_runs(&store, Recovery::Restore(now()), now()).await.unwrap();
+            engine::cancel_unfinished_runs(&store, Recovery::Restore(snapshot.at), now()).await.unwrap();
             store.close().await;
             assert_eq!(restoring.finish().unwrap().1, []);
         }));
@@ -160,7 +160,7 @@ impl World {
     }
 
     /// The daemon cannot know what it did or reported after the backup. Only the ledger remembers.
-    fn forget_since(&mut self, Snapshot { oracle, revisions, forge, freezes }: Snapshot) {
+    fn forget_since(&mut self, Snapshot { oracle, revisions, forge, freezes, .. }: Snapshot) {
         let Oracle { trace, counts, .. } = std::mem::take(&mut self.oracle);
         self.oracle = Oracle { trace, counts, ..oracle };
         // The states of running applies are the only ones that certainly survive.
@@ -174,9 +174,5 @@ impl World {
         outside.settings.controls.started = freezes;
         outside.forge.was_restored = true;
         (outside.revisions, outside.forge.statuses) = (revisions, forge.statuses);
-        for (index, pull) in outside.forge.pull_requests.iter_mut().enumerate() {
-            pull.comments =
-                forge.pull_requests.get(index).map(|old| old.comments.clone()).unwrap_or_default();
-        }
     }
 }

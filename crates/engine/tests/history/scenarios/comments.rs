@@ -1,4 +1,4 @@
-//! Commands in comments.
+//! Comments, and the commands in them.
 
 use lifecycle::State::{Applied, NeedsConfirmation, Pending};
 
@@ -48,6 +48,28 @@ fn crash_at_any_point_of_a_command_repeats_nothing() {
         net(Manual, &[Commands])
             .after(&MERGED)
             .perform(&[CrashAfter(Target::Daemon, wakes), Comment(Write(Ada, Copied))])
+            .recover_and_verify();
+    }
+}
+
+#[test]
+fn restore_keeps_the_one_comment_of_an_open_pull_request() {
+    for fault in [Heal, Forge(Outage::ApiDown), CrashAfter(Target::Daemon, 40)] {
+        net(Manual, &[])
+            .after(&[Backup, Git(Open(Author::Member, 0, &[(Net, A)]))])
+            .perform(&[fault, Restore])
+            .recover_and_verify();
+    }
+}
+
+#[test]
+fn restore_rewrites_the_comment_of_a_pull_request_that_has_ended_since() {
+    for end in [Close(0), Squash(0)] {
+        net(Manual, &[])
+            .after(&[Backup, Git(Open(Author::Member, 0, &[(Net, A)]))])
+            .after(&[Git(end)])
+            .after(&[Restore, Ticks(3)])
+            .expect_comment("restored from a backup")
             .recover_and_verify();
     }
 }

@@ -230,6 +230,8 @@ fn document(pull: &PullRequest, skew: jiff::SignedDuration) -> forge_client::Pul
     }
 }
 
+const OWN_ACCOUNT: i64 = 99;
+
 #[async_trait]
 impl ForgeApi for Shared {
     async fn git_login(&self) -> Result<(&'static str, Secret), forge_client::Error> {
@@ -279,6 +281,10 @@ impl ForgeApi for Shared {
         self.request(None, |_| login.strip_prefix("account-")?.parse().ok())
     }
 
+    async fn own_account(&self) -> Result<i64, forge_client::Error> {
+        self.request(None, |_| OWN_ACCOUNT)
+    }
+
     async fn open_pull_requests(&self) -> Result<Vec<forge_client::PullRequest>, forge_client::Error> {
         self.request(None, |forge| {
             forge.was_listed = true;
@@ -323,7 +329,7 @@ impl ForgeApi for Shared {
                     id,
                     node: String::new(),
                     number: one.number,
-                    account: Some(one.by.map_or(99, |person| person as i64)),
+                    account: Some(one.by.map_or(OWN_ACCOUNT, |person| person as i64)),
                     login: one.by.map_or("signalbox", |person| person.name()).to_owned(),
                     is_by_proxy: false,
                     body: one.body.clone(),
@@ -331,7 +337,21 @@ impl ForgeApi for Shared {
                     updated_at: one.edited_at.unwrap_or(one.at),
                 }
             });
-            recent.collect()
+            let reports = forge.pull_requests.iter().filter_map(|pull| {
+                let at = pull.commented_at.filter(|at| *at >= since)?;
+                Some(forge_client::Comment {
+                    id: 0,
+                    node: String::new(),
+                    number: pull.number,
+                    account: Some(OWN_ACCOUNT),
+                    login: "signalbox".to_owned(),
+                    is_by_proxy: false,
+                    body: pull.comments.first()?.clone(),
+                    created_at: at,
+                    updated_at: at,
+                })
+            });
+            recent.chain(reports).collect()
         })
     }
 

@@ -20,7 +20,7 @@ pub(super) async fn of(client: &Client, commit: &str) -> Result<Option<Contribut
         let all = found.get_or_insert_default();
         all.add(author.and_then(|account| account.id));
         let id = format!("gid://gitlab/MergeRequest/{}", id.unwrap_or_default());
-        let data = match client.query(QUERY, &id).await {
+        let data = match client.query(QUERY, Some(&id)).await {
             Err(error) if error.is_refusal() => Value::Null,
             data => data?,
         };

@@ -93,6 +93,10 @@ impl Dialect for GitLab {
         Ok(found.first().and_then(|account| account.id))
     }
 
+    async fn own_account(&self, client: &Client) -> Result<Option<i64>, Error> {
+        Ok(client.get_from_site::<Value>("user").await?["id"].as_i64())
+    }
+
     async fn set_status(&self, client: &Client, status: Status<'_>) -> Result<Option<u64>, Error> {
         pipelines::set_status(client, status).await
     }

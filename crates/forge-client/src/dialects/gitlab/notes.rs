@@ -70,5 +70,5 @@ pub(super) async fn is_original(client: &Client, comment: &Comment) -> Result<bo
         return Ok(true);
     }
     let query = "query($id: NoteID!) { note(id: $id) { lastEditedBy { id } } }";
-    graphql::is_null(&client.query(query, &comment.node).await?["note"], "lastEditedBy")
+    graphql::is_null(&client.query(query, Some(&comment.node)).await?["note"], "lastEditedBy")
 }

@@ -12,10 +12,13 @@ use crate::run_data::stored_plan;
 
 /// A run's own secrets, its workspace's, and those for pull requests. A run with the weaker environment knows only the last.
 #[derive(Clone)]
-pub struct ForgeMask(Vec<Arc<Mask>>);
+pub struct OutboundMask(Vec<Arc<Mask>>);
+
+/// The values of one plan that are kept. A comment has room for fewer.
+const MAX_VALUE_BYTES: usize = 512 << 10;
 
 impl Context {
-    pub(crate) async fn mask_for_forge(&self, run: &Run) -> Result<ForgeMask, store::Error> {
+    pub(crate) async fn outbound_mask(&self, run: &Run) -> Result<OutboundMask, store::Error> {
         let registry = self.repositories.registry().await?;
         let config =
             registry.repositories.values().find_map(|one| Some(one.planning_workspace(run.workspace)?.1));
@@ -31,11 +34,11 @@ impl Context {
             secrets::of_workspace(self, &self.store.workspace(run.workspace).await?).await?,
             secrets::mask_of(for_pull_requests).await?,
         ];
-        Ok(ForgeMask(masks.into_iter().flatten().collect()))
+        Ok(OutboundMask(masks.into_iter().flatten().collect()))
     }
 }
 
-impl ForgeMask {
+impl OutboundMask {
     /// Masks the keys of an address.
     pub fn address(&self, address: &mut String) {
         *address = self.apply(std::mem::take(address), Mask::masked_address);
@@ -55,9 +58,16 @@ impl ForgeMask {
         text
     }
 
-    /// The diff of the run's plan, with values of up to `max_bytes`. The plan is masked before it is compared, because a diff
-    /// divides and decodes its values.
-    pub async fn diff(&self, store: &Records, run: &Run, max_bytes: usize) -> Result<PlanDiff, store::Error> {
+    /// The diff of the run's plan, with or without its values. The plan is masked before it is compared, because a diff divides
+    /// and decodes its values.
+    pub async fn diff(&self, store: &Records, run: &Run, has_values: bool) -> Result<PlanDiff, store::Error> {
+        if !has_values && let Some(mut diff) = stored_plan::diff(store, run).await? {
+            diff.remove_values();
+            // Only the key of an instance can still hold a secret.
+            if !diff.addresses_mut().any(|address| address.contains('"')) {
+                return Ok(diff);
+            }
+        }
         let Some((json, shown)) = run.plan.as_ref().and_then(|plan| plan.plan_json.zip(plan.shown_json()))
         else {
             return Ok(PlanDiff::default());
@@ -65,7 +75,7 @@ impl ForgeMask {
         let plan = stored_plan::Reviewed::open(store.blobs(), shown, json).await?;
         let masks = self.clone();
         let diff = async_util::spawn_blocking(move || {
-            masks.compare(&plan, max_bytes).map_err(|error| error.to_string())
+            masks.compare(&plan, has_values).map_err(|error| error.to_string())
         });
         let diff = diff.await.map_err(|_| store::Error::Closed)?;
         diff.map_err(|reason| store::Error::Damaged { id: format!("plan {json}"), reason })
@@ -74,7 +84,7 @@ impl ForgeMask {
     fn compare(
         &self,
         plan: &stored_plan::Reviewed,
-        max_bytes: usize,
+        has_values: bool,
     ) -> Result<PlanDiff, Box<dyn std::error::Error>> {
         if plan.size() > PlanDiff::MAX_PLAN_BYTES {
             let mut outline = PlanDiff::of_stream(|| plan.diff_reader(), plan.size())?;
@@ -82,10 +92,15 @@ impl ForgeMask {
             return Ok(outline);
         }
         let [original, mut masked] = plan.copies()?;
-        let remote = Mask::of(&review::remote_credentials(&original));
-        for mask in self.0.iter().map(Arc::as_ref).chain(&remote) {
+        let unmarked = Mask::of(&review::unmarked_credentials(&original));
+        for mask in self.0.iter().map(Arc::as_ref).chain(&unmarked) {
             mask.apply_to_plan(&mut masked)?;
         }
-        Ok(PlanDiff::read_masked(&original, (masked != original).then_some(&masked), max_bytes)?)
+        let max_bytes = if has_values { MAX_VALUE_BYTES } else { PlanDiff::MAX_DIFF_BYTES };
+        let mut diff = PlanDiff::read_masked(&original, (masked != original).then_some(&masked), max_bytes)?;
+        if !has_values {
+            diff.remove_values();
+        }
+        Ok(diff)
     }
 }
