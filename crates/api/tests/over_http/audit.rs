@@ -1,5 +1,7 @@
 //! The audit log. `authorisation` checks the entry of every operation, with its fixtures.
 
+mod busy_week;
+
 use std::collections::BTreeSet;
 
 use api::Audit;
