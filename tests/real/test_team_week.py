@@ -434,7 +434,7 @@ def check_guide(transcript: str) -> None:
         return " ".join(re.sub("['\"]", "", text).split())
 
     real = normalized(transcript)
-    pages = ("rollouts", "remote-state", "teardown")
+    pages = ("rollouts", "teardown")
     examples = [block for page in pages for block in blocks(f"guides/{page}.md", "console")]
     assert examples
     for part in re.split("[…\n]", "".join(examples)):

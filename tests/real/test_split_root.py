@@ -1,0 +1,151 @@
+"""Moving resources to a new root: the examples of docs/guides/split-a-root.md."""
+
+import re
+import shlex
+from contextlib import closing
+
+import pytest
+
+from harness.aws import STATE_BUCKET
+from harness.console import Console
+from harness.forges import start_forge
+from harness.guides import blocks
+from harness.util import execute, hcl_attributes, write_files
+from harness.workflow import connect, run_of
+
+GUIDE = "guides/split-a-root.md"
+(WORKSPACES,) = blocks(GUIDE, "hcl")
+IMPORTED, REMOVED = blocks(GUIDE, "terraform")
+REVIEW, ROLLOUT = blocks(GUIDE, "console")
+MOVE_STATE, UNLOCK = blocks(GUIDE, "sh")
+BUCKET = IMPORTED.split("import {")[0]
+STAYS = 'resource "terraform_data" "stays" {}\n'
+PET = 'resource "random_pet" "name" {}\n'
+ROOTS = ("storage", "app")
+
+each_backend = pytest.mark.parametrize("backend", ["signalbox", pytest.param("s3", marks=pytest.mark.slow)])
+
+
+@pytest.fixture
+def forge(tmp_path):
+    with closing(start_forge("github", tmp_path / "forge")) as forge:
+        yield forge
+
+
+def backend_file(moto, backend, root):
+    return {f"{root}/backend.tf": moto.backend(bucket=STATE_BUCKET, key=root)} if backend == "s3" else {}
+
+
+def start(daemon, forge, moto, files):
+    """Applies `app`, and then adds the guide's workspaces. Both have auto-apply."""
+    forge.clone.push(files)
+    connect(daemon, forge.connection)
+    # Git would use moto's proxy too.
+    environment = moto.env | {"NO_PROXY": "127.0.0.1"}
+    daemon.extra_config += f"""
+    workspace_defaults {{
+      source "git" {{ url = "{forge.url}" }}
+      vcs {{
+        push = true
+        pull_requests {{}}
+      }}
+      {hcl_attributes({"auto_apply": True, "environment": environment})}
+    }}
+    """
+    daemon.workspace("app", working_directory="app")
+    daemon.start()
+    daemon.cli("vcs", "sync")
+    daemon.apply("app")
+    daemon.remove_workspace("app")
+    daemon.extra_config += WORKSPACES
+    daemon.reload()
+
+
+def propose(daemon, forge, branch, files):
+    """Opens a pull request, and waits until the roots that it edits have their runs."""
+    number, head = forge.open(branch, files)
+    daemon.cli("vcs", "sync")
+    for root in {path.split("/")[0] for path in files}:
+        run_of(daemon, root, head)
+    return number
+
+
+def merge(daemon, forge, number):
+    commit = forge.merge(number, "squash")
+    daemon.cli("vcs", "sync")
+    return commit
+
+
+def follow(daemon, example, number):
+    """Runs the commands for this pull request, and checks their output apart from its spacing."""
+    for step in example.split("$ signalbox ")[1:]:
+        command, expected = step.split("\n", 1)
+        output = Console(daemon)(*shlex.split(command.replace("42", str(number))))
+        for part in re.split("[…\n]", expected):
+            assert " ".join(part.split()) in " ".join(output.split()), output
+
+
+@each_backend
+def test_the_guide(daemon, forge, moto, backend):
+    app = {"app/main.tf": moto.provider() + STAYS, "app/logs.tf": BUCKET}
+    start(daemon, forge, moto, app | backend_file(moto, backend, "app"))
+    s3 = moto.client("s3")
+    # A bucket that was created again would lack this setting.
+    s3.put_bucket_versioning(Bucket="acme-logs", VersioningConfiguration={"Status": "Enabled"})
+
+    files = {"storage/main.tf": moto.provider(), "storage/logs.tf": IMPORTED, "app/logs.tf": REMOVED}
+    number = propose(daemon, forge, "split", files | backend_file(moto, backend, "storage"))
+    follow(daemon, REVIEW, number)
+    commit = merge(daemon, forge, number)
+    run_of(daemon, "storage", commit).waits_for("new-external-state" if backend == "s3" else "first-plan")
+    run_of(daemon, "app", commit).waits_for("upstream-unfinished")
+    follow(daemon, ROLLOUT, number)
+
+    commit = forge.clone.reset().push({"storage/logs.tf": BUCKET, "app/logs.tf": ""})
+    daemon.cli("vcs", "sync")
+    for root in ROOTS:
+        run_of(daemon, root, commit).ends("No Changes")
+    assert s3.get_bucket_versioning(Bucket="acme-logs")["Status"] == "Enabled"
+
+
+@pytest.mark.slow
+def test_two_pull_requests_move_a_bucket_and_move_it_back(daemon, forge, moto):
+    def apply(root, files, counts, confirm=False):
+        commit = merge(daemon, forge, propose(daemon, forge, f"{root}-{counts.split()[-1]}", files))
+        run = run_of(daemon, root, commit)
+        if confirm:
+            run.waits_for("first-plan").confirm()
+        assert counts in run.ends("Applied").text()
+
+    start(daemon, forge, moto, {"app/main.tf": moto.provider() + STAYS, "app/logs.tf": BUCKET})
+    imported = "1 imported, 0 added, 0 changed, 0 destroyed"
+    forgotten = "0 added, 0 changed, 0 destroyed, 1 forgotten"
+    apply("storage", {"storage/main.tf": moto.provider(), "storage/logs.tf": IMPORTED}, imported, True)
+    apply("app", {"app/logs.tf": REMOVED}, forgotten)
+    apply("app", {"app/logs.tf": IMPORTED}, imported)
+    apply("storage", {"storage/logs.tf": REMOVED}, forgotten)
+    for root in ROOTS:
+        daemon.run(root).expect("No Changes")
+
+
+@each_backend
+def test_moving_a_state(daemon, forge, moto, terraform, tmp_path, backend):
+    backends = backend_file(moto, backend, "app") | backend_file(moto, backend, "storage")
+    start(daemon, forge, moto, backends | {"app/main.tf": STAYS + PET, "storage/main.tf": STAYS})
+    daemon.apply("storage")
+    number = propose(daemon, forge, "split", {"app/main.tf": STAYS, "storage/main.tf": STAYS + PET})
+
+    desk = write_files(tmp_path / "desk", backends)
+    terraform.env |= moto.env | {"SIGNALBOX_ADDRESS": daemon.url, "SIGNALBOX_TOKEN": daemon.token}
+    script = MOVE_STATE
+    if backend == "s3":
+        script = re.sub(r"signalbox state pull (\w+)", r"terraform -chdir=\1 state pull", script)
+        script = re.sub(r"signalbox state push (\w+) ", r"terraform -chdir=\1 state push ../", script)
+        for root in ROOTS:
+            terraform(desk / root, "init")
+    execute("sh", "-ec", script, cwd=desk, env=terraform.env)
+    commit = forge.merge(number, "squash")
+    execute("sh", "-ec", UNLOCK, cwd=desk, env=terraform.env)
+
+    for root in ROOTS:
+        run_of(daemon, root, commit).ends("No Changes")
