@@ -321,6 +321,8 @@ async fn audited_operations_fail_without_audit_entry() {
         let after = world.rows().await;
         let mut changed = after.difference(&before);
         changed.retain(|row| !(waits_for_watcher(operation, OWNER) && is_progress_of_watcher(row)));
+        // The author of a change of variables is noted beforehand, so that no crash omits them.
+        changed.retain(|row| !row.starts_with("tracked: 'variable-edit'"));
         assert!(changed.is_empty(), "{name} changed {changed:#?} unrecorded");
         world.server.sql("DROP TRIGGER no_log").await;
         let status = world.call(operation, "owner", &address).await.status;
@@ -401,5 +403,5 @@ async fn freezes_are_listed_as_far_as_they_bind_readable_workspaces() {
     assert_eq!(listed("stranger").await, json!([]));
     assert_eq!(listed("reader").await, json!([]));
     assert_eq!(listed("operator").await, json!([["guard*"]]));
-    assert_eq!(listed("owner").await, json!([[HIDDEN], ["guard*", HIDDEN]]));
+    assert_eq!(listed("owner").await, json!([[], [HIDDEN], ["guard*", HIDDEN]]));
 }

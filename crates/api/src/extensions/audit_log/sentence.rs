@@ -129,7 +129,7 @@ impl<'a> Entry<'a> {
             "block" => Some(name(entry.target.split_once('.')?.1)),
             "user" => Some(self.principal(entry.target.strip_prefix("user.")?)),
             "address" if entry.target == "workspaces" => {
-                let names = listed(Kind::Name, entry.resources.iter().filter_map(|one| one.name.clone()))?;
+                let names = listed(Kind::Name, self.texts("workspaces"))?;
                 Some([words("the workspaces "), names].concat())
             }
             "address" => Some(match entry.target.split_once('.') {

@@ -49,11 +49,7 @@ const ACTIONS: &[(&str, AuditTopic, &str)] = &[
     ("POST runs/actions/force-cancel", Runs, "force-canceled {run}[ in {ws}]"),
     ("POST runs/actions/replan", Runs, "had {run} planned again[ in {ws}]"),
     ("POST changes/actions/undo", Runs, "asked to undo {run}[ in {ws}]"),
-    (
-        "POST actions/edit-state",
-        State,
-        "asked to repair the state[ of {ws}][ in {run}][: {code:command} {code:addresses}]",
-    ),
+    ("POST actions/edit-state", State, "asked to repair the state[ of {ws}][ in {run}]"),
     ("POST runs/comments", Runs, "commented on {run}[ in {ws}]"),
     ("POST actions/assess", Runs, "started a drift check[ of {ws}]"),
     ("POST workspaces/configuration-versions", Runs, "began to upload a configuration[ to {ws}]"),

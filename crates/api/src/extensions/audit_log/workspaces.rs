@@ -52,7 +52,7 @@ impl WorkspaceFilter {
             return Vec::new();
         }
         all.extend(self.ids.iter().map(ToString::to_string));
-        // A freeze, and a block that discovers workspaces.
+        // The entries that can have patterns of their own.
         all.extend([r#""workspaces":["#, r#"*""#].map(str::to_owned));
         all
     }
@@ -65,12 +65,11 @@ impl WorkspaceFilter {
             let mut names = self.patterns.iter().chain(held.clone().map(|one| &one.name));
             matches(given) || names.any(|name| matches_wildcard(given, name))
         };
-        // Freezes know workspaces only by name or pattern, and so does the config file until they are stored.
+        // The config file and freezes know workspaces only by name or pattern.
         let listed = event.facts.get("workspaces").and_then(Value::as_array).into_iter().flatten();
-        let addresses = event.resources.iter().map(|one| &one.id).chain([&event.target]);
-        let blocks = addresses.filter_map(|address| address.strip_prefix("workspace."));
+        let block = event.target.strip_prefix("workspace.");
         self.patterns.is_empty()
             || event.workspaces().any(|(id, name)| self.ids.contains(&id) || matches(name))
-            || listed.filter_map(Value::as_str).chain(blocks).any(is_covered)
+            || listed.filter_map(Value::as_str).chain(block).any(is_covered)
     }
 }
