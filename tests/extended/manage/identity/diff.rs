@@ -53,9 +53,9 @@ async fn diff_predicts_api_object_conflicts() {
     let notification =
         format!("renamed_from = \"a\"\nnotification \"taken\" {{\ntype = \"slack\"\nurl = {url:?}\n}}");
     for (conflicting, cause) in [
-        ("project \"taken\" {}".to_owned(), "project.taken: "),
-        ("variable_set \"taken\" {}".to_owned(), "variable_set.taken: "),
-        (format!("run_task \"taken\" {{ url = {url:?} }}"), "run_task.taken: "),
+        ("project \"taken\" {}".to_owned(), "the project \"taken\" already exists"),
+        ("variable_set \"taken\" {}".to_owned(), "set \"taken\" already exists"),
+        (format!("run_task \"taken\" {{ url = {url:?} }}"), "task \"taken\" already exists"),
         (block("b", "one", &notification), "already exists"),
         (block("a", "one", "tags = { tier = \"2\" }"), "has another value"),
         (block("a", "one", "project = \"shop\"\ntags = { team = \"other\" }"), "reserved tag key"),

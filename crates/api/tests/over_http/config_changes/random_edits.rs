@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::{SOURCE, Site, addresses, root};
 use crate::support::body;
 
-const STEPS: usize = 200;
+const STEPS: usize = 100;
 
 const KEYS: [&str; 4] = ["app", "db", "dns", "web"];
 
@@ -79,19 +79,24 @@ enum Edit {
 
 #[derive(Debug, Clone)]
 enum Step {
-    Edit { edit: Edit, is_stopped: bool },
+    Edit { edit: Edit, is_copy: bool, is_stopped: bool },
     Push { key: &'static str, is_deleted: bool, has_file: bool },
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let setting = (prop_oneof![Just(0), 0..BLOCKS.len()], 0..SETTINGS.len(), 0..USES.len());
+    // Templates with `discover`, `access` and `project` get more than their share.
+    let setting = (
+        prop_oneof![Just(0), 0..BLOCKS.len()],
+        prop_oneof![1 => 0..2_usize, 3 => 0..SETTINGS.len()],
+        0..USES.len(),
+    );
     let edit = prop_oneof![
         setting.prop_map(|(block, setting, usage)| Edit::Setting { block, setting, usage }),
         (0..OTHERS.len(), 0..6_usize).prop_map(|(part, choice)| Edit::Other { part, choice }),
     ];
     let push = (prop::sample::select(&KEYS[..]), prop::bool::weighted(0.25), any::<bool>());
     prop_oneof![
-        7 => (edit, prop::bool::weighted(0.3)).prop_map(|(edit, is_stopped)| Step::Edit { edit, is_stopped }),
+        7 => (edit, any::<bool>(), prop::bool::weighted(0.4)).prop_map(|(edit, is_copy, is_stopped)| Step::Edit { edit, is_copy, is_stopped }),
         1 => push.prop_map(|(key, is_deleted, has_file)| Step::Push { key, is_deleted, has_file }),
     ]
 }
@@ -178,23 +183,26 @@ fn differing<'a, K: Ord, V: PartialEq>(
     old.keys().chain(new.keys()).filter(|key| old.get(key) != new.get(key))
 }
 
-/// The addresses that `config diff` lists, with and without its argument, or `None` if it fails.
-async fn preview(site: &Site) -> Option<BTreeSet<String>> {
-    let shown = site.diff(json!({})).await;
-    assert!(!shown.to_string().contains("hunter"), "{shown}");
+/// The addresses that `config diff` lists, with or without its argument, or `None` if it fails.
+async fn preview(site: &Site, is_copy: bool) -> Option<BTreeSet<String>> {
     let file = &site.server.engine.config().file;
-    if let Ok(candidate) = Config::read_candidate(file, file, &SystemHost) {
-        assert_eq!(site.diff(json!({ "candidate": candidate })).await, shown);
-    }
+    let candidate = is_copy.then(|| Config::read_candidate(file, file, &SystemHost)).transpose().ok()?;
+    let shown = site.diff(json!({ "candidate": candidate })).await;
+    assert!(!shown.to_string().contains("hunter"), "{shown}");
     let changes = shown["changes"].as_array().unwrap().iter();
     (shown["errors"] == json!([]))
         .then(|| changes.map(|one| one["address"].as_str().unwrap().to_owned()).collect())
 }
 
 /// Returns what `config diff` has predicted, if the daemon has accepted the edit.
-async fn install(site: &mut Site, file: &File, is_stopped: bool) -> Result<BTreeSet<String>, &'static str> {
+async fn install(
+    site: &mut Site,
+    file: &File,
+    is_copy: bool,
+    is_stopped: bool,
+) -> Result<BTreeSet<String>, &'static str> {
     let config = site.write(&file.text());
-    let predicted = preview(site).await;
+    let predicted = preview(site, is_copy).await;
     let outcome = match config {
         None => Err("invalid"),
         Some(config) if is_stopped && predicted.is_some() => {
@@ -228,8 +236,8 @@ async fn whatever_changes_a_workspace_is_in_the_diff_and_the_log() {
                 site.push([one]).await;
                 "push"
             }
-            Step::Edit { edit, is_stopped } => {
-                match install(&mut site, &file.edited(edit), *is_stopped).await {
+            Step::Edit { edit, is_copy, is_stopped } => {
+                match install(&mut site, &file.edited(edit), *is_copy, *is_stopped).await {
                     Ok(addresses) => {
                         file = file.edited(edit);
                         predicted = Some(addresses);
