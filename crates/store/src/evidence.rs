@@ -8,7 +8,7 @@ use lifecycle::evidence::{
     Applied, AppliedCounts, AppliedKind, AppliedOverride, AppliedResult, MergedPullRequest,
 };
 use lifecycle::flag::Flag;
-use lifecycle::reviews::Reading;
+use lifecycle::reviews::{Reading, Review};
 use lifecycle::{Consent, Rule, State};
 
 use crate::record::{Comment, ConfigurationVersion, JournalEntry, NoteKind, Run, StateVersion};
@@ -59,7 +59,7 @@ impl Launched<'_> {
             authors: self.authors(&pull_requests),
             approvers,
             is_auto_applied: run.is_auto_applied(),
-            reviewers: run.approvals().reviews.all.iter().map(|review| review.described()).collect(),
+            reviewers: run.approvals().reviews.all.iter().map(Review::described).collect(),
             overrides: self.overrides().chain(self.accepted_warnings()).collect(),
             is_reviewed_plan: run.plan.as_ref().and_then(|plan| Some(plan.reviewed.as_ref()?.matches())),
             notes: self.notes(&pull_requests),
@@ -73,7 +73,8 @@ impl Launched<'_> {
         let counted = run.approvals().authors.as_ref();
         let mut all =
             BTreeSet::from_iter(counted.iter().flat_map(|authors| &authors.all).flat_map(|one| &one.users));
-        if run.options.undoes.is_some() || run.options.state_edit.is_some() {
+        // Only an ordinary apply puts the work of the commit's author into effect.
+        if kind(run) != AppliedKind::Apply {
             all.insert(&run.created_by);
         } else if all.is_empty() || counted.is_some_and(|authors| !authors.is_complete()) {
             all.extend(pull_requests.iter().map(|one| &one.author));

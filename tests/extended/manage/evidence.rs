@@ -98,8 +98,10 @@ async fn auditor_exports_what_was_applied_and_can_change_nothing() {
     }
     let waiting = world.reaches(&world.queue("prod-db").await, "Needs Confirmation").await;
     world.act("iris", &waiting, RunAction::Apply).await.unwrap_err();
-    for command in ["run start dev", "state pull dev", "variable list dev"] {
-        fails(&world, "iris", command, 1, "requires");
+    for (command, cause) in
+        [("run start dev", "requires"), ("state pull dev", "may not read"), ("variable list dev", "requires")]
+    {
+        fails(&world, "iris", command, 1, cause);
     }
 }
 
@@ -129,9 +131,9 @@ async fn list_says_when_it_is_incomplete_or_the_question_is_wrong() {
         assert_eq!((status, csv.matches(",apply,applied,").count()), (0, rows), "{csv}{warning}");
         assert!(csv.contains(",incomplete,") && csv.contains(gap) && warning.contains(gap), "{csv}{warning}");
     }
-    fails(&world, "owner", "run list a,c* --applied", 1, "matches \"c*\"");
-    fails(&world, "stranger", "run list a --applied", 1, "matches \"a\"");
-    fails(&world, "owner", "run list --applied --since 2026-02-01 --until 2026-01-01", 1, "must end after");
+    fails(&world, "owner", "run list a,c* --applied", 2, "matches \"c*\"");
+    fails(&world, "stranger", "run list a --applied", 2, "matches \"a\"");
+    fails(&world, "owner", "run list --applied --since 2026-02-01 --until 2026-01-01", 2, "must end after");
     fails(&world, "owner", "run list --applied --since soon", 2, "expected a time");
     fails(&world, "owner", "run list --csv", 2, "--applied");
 }

@@ -105,8 +105,8 @@ async fn config_file_teams_are_read_only() {
         send(&server, Method::GET, "reader", "organizations/acme/teams?include=users", "").await.ok(200);
     let names: Vec<_> =
         teams["data"].as_array().unwrap().iter().map(|team| &team["attributes"]["name"]).collect();
-    assert_eq!(names, ["admins", "owners", "planners", "readers", "writers"]);
-    assert_eq!(teams["included"].as_array().unwrap().len(), 5);
+    assert_eq!(names, ["admins", "auditors", "owners", "planners", "readers", "writers"]);
+    assert_eq!(teams["included"].as_array().unwrap().len(), 6);
     let one = format!("teams/{}", teams["data"][0]["id"].as_str().unwrap());
     let users = json!({ "data": [{ "type": "users", "id": "reader" }] }).to_string();
     for (method, path, body) in [

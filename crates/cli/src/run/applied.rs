@@ -17,7 +17,8 @@ pub(super) async fn list(args: &ListArgs, context: &Context) -> Result<Exit, Fai
     let evidence = context.client.evidence(args.applies(), args.limit()).await?;
     if output.json {
         return output.document(&evidence, false).map(|()| Exit::Success);
-    } else if args.csv {
+    }
+    if args.csv {
         output.print(&evidence.to_csv()?)?;
     } else if evidence.applies.is_empty() {
         output.note("no applies match");
