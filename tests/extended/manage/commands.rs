@@ -78,7 +78,7 @@ async fn team_access_controls_variable_changes() {
     fails(&world, "reader", "variable set size 1 -w app", 1, "write access");
     fails(&world, "reader", "team-access set app readers admin", 1, "admin access");
     ok(&world, "team-access set app readers write");
-    assert_eq!(each(&json_of(&world, "team-access list app")["teams"], "access"), json!(["write"]));
+    assert_eq!(each(&json_of(&world, "team-access list app")["teams"], "access"), json!(["owner", "write"]));
     assert_eq!(piped(&world, "reader", "variable set size [1] --hcl -w app", "").0, 0);
     fails(&world, "reader", "variable set size [1 -w app", 2, "the value of size");
 

@@ -117,7 +117,7 @@ async fn filters_workspaces_by_tag_and_project() {
     let project = server.post("owner", "/api/v2/organizations/acme/projects", project).await.ok(201);
     let project = project["data"]["id"].as_str().unwrap();
     let named =
-        server.get("operator", "/api/v2/organizations/acme/projects?filter[names]=The%20edge").await.ok(200);
+        server.get("owner", "/api/v2/organizations/acme/projects?filter[names]=The%20edge").await.ok(200);
     assert_eq!(named["data"][0]["id"], json!(project));
 
     let new = json!({ "data": {

@@ -189,6 +189,7 @@ async fn access_is_listed_with_its_source() {
     assert_eq!(
         Vec::from_iter(rows),
         [
+            ["auditors", "runs, plans and logs", "the team's auditor setting"],
             ["owners", "owner", "the owners team"],
             ["payments", "admin", "the block of the project payments"],
             ["readers", "read, without downloads or secrets", "the block of the project payments"],
@@ -196,7 +197,7 @@ async fn access_is_listed_with_its_source() {
             ["(the bot triage)", "runs, plans and logs", &token],
         ]
     );
-    assert_eq!(all[1]["members"], json!(["stranger"]));
+    assert_eq!(all[2]["members"], json!(["stranger"]));
 }
 
 #[tokio::test]

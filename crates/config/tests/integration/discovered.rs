@@ -236,3 +236,35 @@ fn a_directory_name_cannot_select_a_file() {
     let config = expand(&parse(&[block]).unwrap(), [present("prod-secret")]);
     assert_eq!(config.workspaces["prod-secret"].sensitive_variables["key"].expose(), "none");
 }
+
+#[test]
+fn controls_select_the_project_that_a_path_gives() {
+    let template = discover("teams", r#"project = split("/", each.value.directory)[1]"#);
+    let controls = |selection: &str| {
+        let controls = format!(
+            "project \"pay\" {{}}\nproject \"shop\" {{}}\nuser \"ada\" {{ token_sha256 = \"{:064}\" }}\n\
+             approval \"r\" {{\n{selection}\n}}\n\
+             freeze \"f\" {{\nfrom = \"2020-01-01\"\n{selection}\n}}\n\
+             policy_set \"p\" {{\npath = \"p\"\n{selection}\n}}",
+            0
+        );
+        parse(&[template.clone(), controls])
+    };
+    for (selection, expected) in [
+        ("projects = [\"pay\"]", [true, false, false]),
+        ("projects = [\"pay\"]\nworkspaces = [\"teams-shop-db\"]", [true, true, false]),
+    ] {
+        let names = ["teams-pay-db", "teams-shop-db", "teams-shop-dns"];
+        let config = expand(&controls(selection).unwrap(), names.map(present));
+        let targets = names.map(|name| config.target(name, None));
+        assert_eq!(targets.each_ref().map(|one| config.approvals["r"].covers(one)), expected);
+        assert_eq!(targets.each_ref().map(|one| config.freezes["f"].freeze.covers(one)), expected);
+        assert_eq!(targets.each_ref().map(|one| config.policy_sets["p"].applies_to(one)), expected);
+        assert!(config.expand(&derived([present("teams-lab-db")])).invalid.contains("teams-lab-db"));
+    }
+    for (selection, error) in
+        [("projects = [\"lab\"]", "there is no project `lab`"), ("projects = []", "`projects` is empty")]
+    {
+        assert_eq!(controls(selection).unwrap_err().matches(error).count(), 3, "{selection}");
+    }
+}

@@ -11,8 +11,8 @@ use crate::support::{World, terraform};
 async fn destroy(world: &World) {
     let run = world.queue_as("owner", "app", NewRun { is_destroy: true, ..NewRun::default() }).await;
     world.reaches(&run, "Needs Confirmation").await;
-    let (status, ..) = piped(world, "operator", &format!("run confirm {}", run.id), "");
-    assert_eq!(status, 0, "a team keeps its access until the destroy");
+    let (status, _, error) = piped(world, "operator", &format!("run confirm {}", run.id), "");
+    assert_eq!(status, 0, "a team keeps its access until the destroy: {error}");
     world.reaches(&run, "Applied").await;
     settled(world).await;
 }
@@ -28,6 +28,7 @@ async fn removed_workspace_is_destroyed_with_last_settings() {
     std::fs::remove_dir_all(world.source("one")).unwrap();
     restart(&mut world, &[]);
     back_up_and_restore(&mut world);
+    ok(&world, "token resume --yes");
     assert_eq!(listed(&world), json!(["app"]));
     assert!(ok(&world, "doctor --config signalbox.hcl").contains("still has 1 resource"));
     let owner = Visitor::sign_in(&world, "owner").await;
