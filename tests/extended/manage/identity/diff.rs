@@ -61,7 +61,7 @@ async fn diff_predicts_api_object_conflicts() {
         (block("a", "one", "project = \"shop\"\ntags = { team = \"other\" }"), "reserved tag key"),
     ] {
         let (status, shown) = diff(&world, &[shop.to_owned(), conflicting]);
-        assert!(status == 2 && shown["errors"].to_string().contains(cause), "{cause}: {shown}");
+        assert!(status == 2 && shown["errors"][0].as_str().unwrap().contains(cause), "{cause}: {shown}");
     }
     std::fs::write(world.config_file(), config_with(&world, &[])).unwrap();
     crate::manage::fails(&world, "owner", "config diff", 2, "the project \"shop\" was removed");
