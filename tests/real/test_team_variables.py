@@ -1,5 +1,6 @@
-"""A team's variables in pull requests, in a repository's variable files, and under approval rules."""
+"""A team's variables in pull requests, in a repository's variable files, and in discovered workspaces."""
 
+import shutil
 from contextlib import closing
 
 from harness.forge_stubs import GitHub
@@ -37,3 +38,27 @@ def test_pull_requests_get_no_more_of_a_team_than_of_the_file(daemon, tmp_path):
         ordinary.finished()
     assert "placeholder,reader,large,of-file" in of_pull_request.log()
     assert f"{'*' * 14},writer,large,of-file" in ordinary.log()
+
+
+def test_secret_of_a_discovered_root_survives_a_move_and_a_restore(daemon, tmp_path):
+    main = 'variable "key" {}\nresource "terraform_data" "x" { input = var.key }\n'
+    with closing(GitHub(tmp_path / "forge")) as forge:
+        forge.clone.push({"live/dns/main.tf": main})
+        connect(daemon, forge.connection())
+        blocks = f'source "git" {{ url = "{forge.clone_url}" }}\nvcs {{ push = true }}\n'
+        daemon.workspace("prod", blocks=blocks, discover=["live/**"], engine="terraform")
+        daemon.start()
+        daemon.cli("vcs", "sync")
+        daemon.cli("variable", "set", "key", "secret-of-team", "-w", "prod-dns", "--sensitive")
+        daemon.run("prod-dns").expect("Needs Confirmation").confirm().expect("Applied")
+        forge.clone.git("mv", "live/dns", "live/zones")
+        moved = forge.clone.push({})
+        daemon.cli("vcs", "sync")
+        run_of(daemon, "prod-dns", moved).expect("No Changes")
+
+        daemon.admin("backup", tmp_path / "backup.tar.gz")
+        daemon.stop()
+        shutil.rmtree(daemon.data_dir)
+        daemon.admin("restore", tmp_path / "backup.tar.gz")
+        daemon.start()
+        daemon.run("prod-dns", "--plan-only").expect("No Changes")

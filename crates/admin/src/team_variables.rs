@@ -8,7 +8,8 @@ use engine::{FileVariables, Ignored, Refusal, Slot};
 use lifecycle::access::ProjectPermissionSet;
 use lifecycle::id::{ProjectId, VariableId};
 use store::{
-    Link, Object, ObjectFilter, Origin, Project, Tracked as _, Variable, VariableEdit, VariableSet, Workspace,
+    Link, Object, ObjectFilter, Origin, Project, Tracked as _, Variable, VariableCategory, VariableEdit,
+    VariableSet, Workspace,
 };
 
 use crate::variables::{KEY, invalid, map_key_conflict};
@@ -156,6 +157,14 @@ impl Admin {
                 &format!("the pull requests of {}", workspace.name),
                 place,
             ));
+        }
+        let has_hooks =
+            self.engine.config().block_of(&workspace.name).is_some_and(|block| !block.hooks.is_empty());
+        if has_hooks
+            && variable.category == VariableCategory::Env
+            && let Some(why) = self.stored_variables(workspace).await?.needed_by_hooks(&variable.key)
+        {
+            return Err(invalid(KEY, why));
         }
         check_reserved(variable, &workspace.name)
     }

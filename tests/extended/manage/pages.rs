@@ -78,12 +78,19 @@ async fn forms_require_permission_and_api_managed_workspace() {
     }
     reader.post(&format!("{set}/detach"), "").await.unwrap_err();
 
-    for form in ["settings/edit", "settings/delete", "variables/new", "access/new"] {
-        let page = owner.post(&format!("{NET}/{form}"), "key=x&confirmation=net").await.unwrap_err();
+    // Only the admins of its project can add variables to a workspace of the config file.
+    let admin = Visitor::sign_in(&world, "admin").await;
+    for (user, form) in [
+        (&owner, "settings/edit"),
+        (&owner, "settings/delete"),
+        (&admin, "variables/new"),
+        (&owner, "access/new"),
+    ] {
+        let page = user.post(&format!("{NET}/{form}"), "key=x&confirmation=net").await.unwrap_err();
         assert!(page.contains("signalbox.hcl:"), "{form}: {page}");
     }
-    for tab in ["settings", "variables"] {
-        let page = owner.get(&format!("{NET}/{tab}")).await.1;
+    for (user, tab) in [(&owner, "settings"), (&admin, "variables")] {
+        let page = user.get(&format!("{NET}/{tab}")).await.1;
         assert!(
             page.contains("is defined in") && !page.contains("/edit\"") && !page.contains("variables/new"),
             "{page}"

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::{each, fails, json_of, ok, piped};
 use crate::page::Visitor;
-use crate::support::{Block, Setup, TerraformClient, World, hook, receiver, terraform};
+use crate::support::{Block, Setup, TerraformClient, World, hook, newest, receiver, terraform};
 
 const PROJECTS: &str = r#"
 team "payments" { members = ["stranger"] }
@@ -78,6 +78,13 @@ async fn secret_reaches_terraform_masked_and_no_hook() {
     assert_has(&apply, &[&of_hook, &format!("got {stars} none none [off] [all]")]);
     let shown = plan + &apply + &team(&world, "variable list -w net") + &ok(&world, "audit");
     assert!(!shown.contains("hunter2"), "{shown}");
+
+    // Hooks would lose a value of the organization's that the team replaced.
+    ok(&world, "variable-set create central --global");
+    ok(&world, "variable set SCAN_SKIP none -s central --env");
+    fails(&world, TEAM, "variable set SCAN_SKIP more -w net --env", 2, "variable set central");
+    let run = world.auto_applies("net", "Plan Errored").await;
+    assert_has(&ok(&world, &format!("run show {}", run.id)), &["a team cannot set SCAN_SKIP"]);
 }
 
 #[tokio::test]
@@ -237,11 +244,9 @@ async fn whoever_changes_a_variable_cannot_approve_it_alone() {
         .exits(0);
     world.change_config(|config| config + "approval \"one\" {\nworkspaces = [\"net\"]\ncount = 1\n}\n").await;
     let needs_more_than_team = async |arguments: &str| {
-        let (status, stdout, stderr) =
-            piped(&world, "owner", &format!("run start net --follow{arguments}"), "");
-        assert_eq!(status, 4, "{stdout}{stderr}");
-        let run = crate::support::newest(&world).await;
-        world.act(TEAM, &run, RunAction::Apply).await.unwrap();
+        ok(&world, &format!("run start net{arguments}"));
+        let run = world.reaches(&newest(&world).await, "Needs Confirmation").await;
+        team(&world, &format!("run confirm {}", run.id));
         let needs_more = json_of(&world, &format!("run show {}", run.id))["label"] == "Needs Approval";
         if needs_more {
             world.act("admin", &run, RunAction::Apply).await.unwrap();

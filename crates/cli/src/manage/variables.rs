@@ -35,7 +35,14 @@ pub(crate) async fn run(command: VariableCommand, context: &Context) -> Result<(
                 ("HCL", "hcl"),
                 ("DESCRIPTION", "description"),
             ];
-            common::list(output, "variables", columns, variables.iter().map(shape).collect())?;
+            let row = |variable: &Variable| {
+                let mut row = shape(variable);
+                if variable.signalbox.is_some() && !output.json {
+                    row["key"] = format!("{} (ignored)", variable.key).into();
+                }
+                row
+            };
+            common::list(output, "variables", columns, variables.iter().map(row).collect())?;
             variables.iter().for_each(|variable| note_if_ignored(variable, output));
             Ok(())
         }

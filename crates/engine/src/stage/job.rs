@@ -56,6 +56,9 @@ pub(crate) async fn plan(
 ) -> Result<JobSpec, StageError> {
     let settings = settings_of(context, run)?;
     check_reserved(&settings).map_err(StageError::Permanent)?;
+    if let Some(why) = context.settings.hook_conflict(workspace, &settings).await? {
+        return Err(StageError::Permanent(why));
+    }
     let setup = setup(context, run, workspace, &settings).await?;
     let identity =
         identity::issue(context, run, workspace, Phase::Plan, &settings, &setup.access.environment).await?;

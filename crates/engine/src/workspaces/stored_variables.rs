@@ -3,7 +3,7 @@
 use std::path::{Component, Path, PathBuf};
 
 use config::{Config, Source, WorkspaceConfig};
-use store::{Object, ObjectFilter, Origin, Project, VariableCategory, Workspace};
+use store::{Object, ObjectFilter, Origin, Project, Settings, VariableCategory, Workspace};
 use vcs_types::Position;
 
 use super::last_settings::LastSettings;
@@ -30,7 +30,23 @@ impl WorkspaceSettings {
         Ok(stored)
     }
 
-    /// The same for display, without those that the block's variable files are known to override.
+    /// Why a run with these settings must not start, if its team has replaced a variable of its hooks.
+    pub(crate) async fn hook_conflict(
+        &self,
+        workspace: &Workspace,
+        settings: &Settings,
+    ) -> Result<Option<String>, store::Error> {
+        if settings.hooks.is_empty() || settings.team_environment.is_empty() {
+            return Ok(None);
+        }
+        let stored = self.stored_variables(workspace, None).await?;
+        let conflict = settings.team_environment.iter().find_map(|key| stored.needed_by_hooks(key));
+        Ok(conflict.map(|why| {
+            format!("{why}; delete the team's variable, or ask an owner to set it in the config file")
+        }))
+    }
+
+    /// Like [`Self::stored_variables`] for display, without those that the block's variable files are known to override.
     pub(crate) async fn listed_variables(
         &self,
         workspace: &Workspace,

@@ -252,6 +252,19 @@ impl StoredVariables {
         set.is_none_or(AppliedSet::is_project_owned)
     }
 
+    /// Why a team cannot set this environment variable in a workspace with hooks: they would lose the value that an organization's
+    /// set gives them, or use another account than the engine.
+    pub fn needed_by_hooks(&self, key: &str) -> Option<String> {
+        let has_key =
+            |one: &Object<Variable>| one.data.category == VariableCategory::Env && one.data.key == key;
+        let found =
+            self.sets.iter().find(|one| !one.is_project_owned() && one.variables.iter().any(has_key))?;
+        Some(format!(
+            "a team cannot set {key} here, because the workspace's hooks get it from the organization's variable set {}",
+            found.set.name()
+        ))
+    }
+
     /// Takes out the team's variables that have no effect in a workspace of the config file.
     pub(super) fn yield_to(&mut self, file: &FileVariables, workspace: &Workspace) {
         let overridden =
