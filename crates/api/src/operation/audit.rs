@@ -80,14 +80,22 @@ impl Auditor {
         if !["/vars", "/parameters", "/reserved-tag-keys"].iter().any(|part| self.path.contains(part)) {
             facts.remove("key");
         }
+        let attributes = body.names(known);
+        // An entry is about its first run and token, which a relationship that the route ignores must not replace.
+        let takes_run = ["/plan-exports", "/state-versions"].iter().any(|end| self.path.ends_with(end));
+        let related = body.related.into_iter().filter(|id| match id.split_once('-') {
+            Some(("run" | "plan" | "pe" | "asmtres", _)) => takes_run,
+            Some(("at", _)) => false,
+            _ => true,
+        });
         AuditEvent {
             actor: actor.name,
             token: actor.token,
             action: format!("{} {}", self.method, self.path),
             target,
-            attributes: body.names(known),
+            attributes,
             facts,
-            resources: in_path.chain(subjects).chain(body.related).map(AuditResource::new).collect(),
+            resources: in_path.chain(subjects).chain(related).map(AuditResource::new).collect(),
         }
     }
 
