@@ -147,6 +147,9 @@ team "platform" {
 
   # With single sign-on, users in these groups are members too.
   #oidc_groups = ["acme:platform"]
+
+  # Lets its members read the audit log, and the runs of every workspace.
+  #auditor = true
 }
 
 # Agents of this pool execute the runs of workspaces that select it. `signalbox token new --agent-pool private` prints this block.

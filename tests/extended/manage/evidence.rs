@@ -98,9 +98,11 @@ async fn auditor_exports_what_was_applied_and_can_change_nothing() {
     }
     let waiting = world.reaches(&world.queue("prod-db").await, "Needs Confirmation").await;
     world.act("iris", &waiting, RunAction::Apply).await.unwrap_err();
-    for (command, cause) in
-        [("run start dev", "requires"), ("state pull dev", "may not read"), ("variable list dev", "requires")]
-    {
+    for (command, cause) in [
+        ("run start dev", "requires"),
+        ("state pull dev", "may not read"),
+        ("variable list --workspace dev", "requires"),
+    ] {
         fails(&world, "iris", command, 1, cause);
     }
 }
