@@ -9,7 +9,8 @@ use crate::diagnostic::Diagnostics;
 use crate::host::Host;
 use crate::load::Loaded;
 use crate::model::Config;
-use crate::recipe::Answers;
+use crate::recipe::{Answers, Recorder};
+use crate::staged::Staged;
 
 /// Everything that the client has read for a copy, secrets included, by the paths that it has once it is installed.
 #[derive(Serialize, Deserialize)]
@@ -21,9 +22,28 @@ pub struct Candidate {
     searches: Vec<((PathBuf, String), Vec<PathBuf>)>,
 }
 
+impl Config {
+    /// Reads `candidate` as if it were installed at the absolute path `installed`, so that relative paths mean the same.
+    /// Files and directories that the candidate lacks are taken from the installed configuration.
+    ///
+    /// # Errors
+    ///
+    /// As for [`load`](Self::load).
+    pub fn read_candidate(
+        candidate: &Path,
+        installed: &Path,
+        host: &dyn Host,
+    ) -> Result<Candidate, Diagnostics> {
+        let staged = Staged { host, candidate, installed };
+        let recorder = Recorder(&staged, Answers::default().into());
+        Self::check_as(candidate.display().to_string(), installed, &recorder).into_result()?;
+        Ok(Candidate::of(recorder.1.into_inner()))
+    }
+}
+
 impl Candidate {
     /// Omits what is not text, because a valid configuration cannot have used it.
-    pub(crate) fn of(Answers { variables, directories, files, searches }: Answers) -> Self {
+    fn of(Answers { variables, directories, files, searches }: Answers) -> Self {
         let variables =
             variables.into_iter().filter_map(|(name, value)| Some((name, value.into_string().ok()?)));
         let files =

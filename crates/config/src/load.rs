@@ -8,7 +8,6 @@ use files::text::{TextError, check_line_endings, decode as decode_text};
 use hcl_reader::{Block, Body};
 use indexmap::IndexMap;
 
-use crate::candidate::Candidate;
 use crate::context::{Context, Names, Wanted};
 use crate::diagnostic::{Code, Counts, Diagnostic, Diagnostics, Severity};
 use crate::fields::Fields;
@@ -23,7 +22,6 @@ use crate::schema::{FILE, INCLUDED_FILE};
 use crate::sections::{self, Identities, Shared, Workspaces};
 use crate::source::SourceFile;
 use crate::sources::Sources;
-use crate::staged::Staged;
 use crate::text::Name;
 
 /// A valid configuration and its warnings.
@@ -46,7 +44,7 @@ pub struct Checked {
 }
 
 impl Checked {
-    fn into_result(self) -> Result<Loaded, Diagnostics> {
+    pub(crate) fn into_result(self) -> Result<Loaded, Diagnostics> {
         match self.config {
             Some(config) if self.findings.count(Severity::Error) == 0 => {
                 Ok(Loaded { config, warnings: self.findings })
@@ -71,25 +69,8 @@ impl Config {
         Self::check_as(path.display().to_string(), path, host)
     }
 
-    /// Reads `candidate` as if it were installed at the absolute path `installed`, so that relative paths mean the same.
-    /// Files and directories that the candidate lacks are taken from the installed configuration.
-    ///
-    /// # Errors
-    ///
-    /// As for [`load`](Self::load).
-    pub fn read_candidate(
-        candidate: &Path,
-        installed: &Path,
-        host: &dyn Host,
-    ) -> Result<Candidate, Diagnostics> {
-        let staged = Staged { host, candidate, installed };
-        let recorder = Recorder(&staged, Answers::default().into());
-        Self::check_as(candidate.display().to_string(), installed, &recorder).into_result()?;
-        Ok(Candidate::of(recorder.1.into_inner()))
-    }
-
     /// Checks the file at `path`, using `name` for it in diagnostics.
-    fn check_as(name: String, path: &Path, host: &dyn Host) -> Checked {
+    pub(crate) fn check_as(name: String, path: &Path, host: &dyn Host) -> Checked {
         let content = match host.read_file(path) {
             Ok(content) => content,
             Err(error) => {
