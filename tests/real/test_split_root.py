@@ -107,6 +107,9 @@ def test_the_guide(daemon, forge, moto, backend):
         run_of(daemon, root, commit).ends("No Changes")
     assert s3.get_bucket_versioning(Bucket="acme-logs")["Status"] == "Enabled"
 
+    undo = daemon.cli("change", "undo", str(number), "--only", "storage", status=None)
+    assert "importing resources that existed before" in undo.stdout + undo.stderr
+
 
 @pytest.mark.slow
 def test_two_pull_requests_move_a_bucket_and_move_it_back(daemon, forge, moto):

@@ -69,6 +69,10 @@ pub enum LeftOut {
         "this created it, so it has no earlier code; to remove its resources, use `signalbox run start --destroy`"
     )]
     Created,
+    #[error(
+        "this created it by importing resources that existed before; to stop managing them, add `removed` blocks with `destroy = false`"
+    )]
+    Imported,
     #[error("it was destroyed; `signalbox run start` creates its resources again")]
     Destroyed,
     #[error("it was removed; to keep it, restore its block or its directory")]

@@ -239,8 +239,13 @@ impl Engine {
         let first_apply =
             history.runs.values().filter(|other| other.seq >= run.seq).min_by_key(|other| other.seq);
         let began_empty = first_apply.and_then(Run::basis).is_some_and(|basis| !basis.state.has_resources);
+        let has_imported =
+            |other: &Run| other.seq >= run.seq && other.plan.as_ref().is_some_and(|plan| plan.imports > 0);
         let undone = match undo::of(&own, &history.past, began_empty) {
             Ok(undone) => undone,
+            Err(LeftOut::Created) if history.runs.values().any(has_imported) => {
+                return Ok(Err(LeftOut::Imported.to_string()));
+            }
             Err(why) => return Ok(Err(why.to_string())),
         };
         if let Err(refusal) = self.authorize_on(caller, run, workspace, Action::QueueRun) {
