@@ -128,6 +128,20 @@ async fn api_workspaces_cannot_leave_the_controls_of_their_project() {
 }
 
 #[tokio::test]
+async fn reload_cannot_take_a_workspace_out_of_a_frozen_project() {
+    let blocks = |project: &str| {
+        format!("project \"{project}\" {{}}\nworkspace \"ledger\" {{ project = \"{project}\" }}")
+    };
+    let server = Seeding::begin().await.with(&blocks("shop")).start().await;
+    let freeze = json!({ "projects": ["shop"], "reason": "incident" }).to_string();
+    server.post("owner", "/api/signalbox/v1/freezes", freeze).await.ok(200);
+
+    let refusal = server.try_reload(&blocks("store")).await.unwrap_err();
+    assert!(refusal.contains("ledger out of a frozen project"), "{refusal}");
+    server.reload("project \"shop\" {}").await;
+}
+
+#[tokio::test]
 async fn removed_workspace_keeps_its_teams_and_controls_until_a_revocation() {
     let own = "workspace \"ledger\" {\nproject = \"payments\"\naccess = { writers = \"write\" }\n}";
     let seeding = Seeding::begin().await.with(&[TEAM, PROJECT, own, RULE].join("\n"));

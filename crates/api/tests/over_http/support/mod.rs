@@ -422,7 +422,14 @@ impl Server {
 
     /// Replaces the blocks that [`Seeding::with`] has added.
     pub async fn reload(&self, blocks: &str) {
-        self.engine.reload(Arc::new(config(self.folder.path(), blocks))).await.unwrap();
+        self.try_reload(blocks).await.unwrap();
+    }
+
+    pub async fn try_reload(&self, blocks: &str) -> Result<(), String> {
+        self.engine
+            .reload(Arc::new(config(self.folder.path(), blocks)))
+            .await
+            .map_err(|error| error.to_string())
     }
 
     pub fn database(&self) -> PathBuf {
