@@ -18,6 +18,12 @@ pub(crate) async fn run(args: &OutputArgs, context: &Context) -> Result<(), Fail
     let workspace = names::workspace(&args.workspace.workspace, context).await?;
     let name = terminal::line(&workspace.name);
     let outputs = context.client.current_outputs(&workspace.id).await?.ok_or_else(|| {
+        if !workspace.permissions.can_read_state_outputs {
+            return Failure::refused(
+                format!("you may not read the outputs of {name}"),
+                "ask for `read` access to it",
+            );
+        }
         if let Some(backend) = workspace.signalbox.state_kept_by.as_deref().filter(|by| *by != "signalbox") {
             return Failure::refused(
                 format!(

@@ -154,6 +154,9 @@ async fn current(name: &str, context: &Context) -> Result<Vec<u8>, Failure> {
 
 fn no_state(workspace: &Workspace) -> Failure {
     let name = terminal::line(&workspace.name);
+    if !workspace.permissions.can_read_state_outputs {
+        return Failure::refused(format!("you may not read the state of {name}"), "ask for access to it");
+    }
     let location = workspace.signalbox.state_location.as_deref();
     Failure::Local(match workspace.signalbox.state_kept_by.as_deref() {
         None | Some("signalbox") if workspace.relationships.current_state_version.to_one().is_some() => {

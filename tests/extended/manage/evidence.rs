@@ -100,7 +100,8 @@ async fn auditor_exports_what_was_applied_and_can_change_nothing() {
     world.act("iris", &waiting, RunAction::Apply).await.unwrap_err();
     for (command, cause) in [
         ("run start dev", "requires"),
-        ("state pull dev", "may not read"),
+        ("state pull dev", "may not read the state"),
+        ("output dev", "may not read the outputs"),
         ("variable list --workspace dev", "requires"),
     ] {
         fails(&world, "iris", command, 1, cause);
