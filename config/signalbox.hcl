@@ -185,6 +185,7 @@ team "platform" {
 #  path          = "./policies"
 #  policies_path = "baseline"    # the subdirectory with the manifest; sources can be anywhere in `path`
 #  workspaces    = ["network-*"] # the default is all workspaces
+#  projects      = ["platform"]  # and those of these projects
 #  time_limit    = "10s"         # per policy
 #  opa           = "/usr/local/bin/opa" # evaluates a Rego set instead of the embedded engine
 #  http_hosts    = ["api.example.com", "10.0.0.7:8443"]    # allowed for Sentinel's `http` import
@@ -226,6 +227,7 @@ team "platform" {
 
 # Its tags, variable sets and notifications apply to all its workspaces.
 #project "platform" {
+#  access        = { platform = "admin" }
 #  tags          = { team = "platform" }
 #  variable_sets = ["aws"]
 #  notification "audit" { # also in a workspace or in workspace_defaults
@@ -366,6 +368,7 @@ workspace "network-prod" {
 # Plans that match wait for people other than their authors; see docs/guides/approvals-and-freezes.md.
 #approval "databases" {
 #  workspaces = ["*-prod"]
+#  projects   = ["platform"]
 #  teams      = ["platform"] # default: everyone who may apply
 #  count      = 1
 #  actions    = ["delete"] # or "create", "update"
@@ -377,6 +380,7 @@ workspace "network-prod" {
 # No apply starts in the minutes of `cron`, between `from` and `until`. Set any of the three.
 #freeze "weekend" {
 #  workspaces     = ["*-prod"]
+#  projects       = ["platform"]
 #  cron           = "* * * * SAT,SUN"
 #  from           = "2027-01-01"
 #  until          = "2099-01-01 09:00"
