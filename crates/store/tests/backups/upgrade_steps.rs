@@ -57,6 +57,7 @@ async fn message_of_a_triggered_run_loses_the_upstream_name() {
     let as_in_format_7 =
         "UPDATE copies SET message = iif(rowid = 2, 'Triggered by the apply of a colleague in dev',
             'Triggered by the apply of run-0123456789abcdef in hidden');
+        UPDATE copies SET options = json_set(options, '$.message', message);
         INSERT INTO runs SELECT * FROM copies WHERE rowid > 1;
         INSERT INTO upgrades_due VALUES (6)";
     let (copy, _) = COPY_FINAL_RUN.rsplit_once(';').unwrap();
@@ -65,7 +66,8 @@ async fn message_of_a_triggered_run_loses_the_upstream_name() {
 
     Store::open(dir.path()).await.unwrap().close().await;
 
-    let select = "SELECT DISTINCT message FROM runs WHERE id LIKE 'copy-%' ORDER BY message";
+    let select = "SELECT message FROM runs WHERE id LIKE 'copy-%'
+        UNION SELECT options ->> 'message' FROM runs WHERE id LIKE 'copy-%' ORDER BY 1";
     let messages: Vec<String> = sqlx::query_scalar(select).fetch_all(&mut db).await.unwrap();
     assert_eq!(
         messages,
