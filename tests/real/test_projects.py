@@ -95,14 +95,18 @@ def test_a_team_ships_without_an_owner(daemon, repository):
 
     # A move does not take the workspace to the other project.
     merged(repository, "move", {}, "mv", "teams/payments/db", "teams/shop/db")
-    wait_for("the refusal", lambda: "to another project" in says(None, "config", "discovery", status=None))
+    wait_for("the refusal", lambda: "after a move" in says(None, "config", "discovery", status=None))
+    assert "teams-shop-db" not in says(None, "workspace", "list")
+    assert not [one for one in runs(daemon, DB) if one["is-destroy"] and not one["plan-only"]]
+    merged(repository, "back", {}, "mv", "teams/shop/db", "teams/payments/db")
+    wait_for("its return", lambda: "after a move" not in says(None, "config", "discovery", status=None))
     assert json.loads(daemon.cli("--json", "workspace", "show", DB).stdout)["project"] == "payments"
 
     daemon.user("quinn")
     daemon.extra_config = daemon.extra_config.replace('["pat"]', '["pat", "quinn"]')
     daemon.extra_config += rule.replace('project "payments" {}', "")
     daemon.reload()
-    merged(repository, "delete", {}, "rm", "-r", "teams/shop/db")
+    merged(repository, "delete", {}, "rm", "-r", "teams/payments/db")
     [destroy] = wait_for(
         "the destroy", lambda: [one for one in runs(daemon, DB) if one["is-destroy"] and not one["plan-only"]]
     )

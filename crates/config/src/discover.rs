@@ -186,6 +186,17 @@ pub struct Discovered {
 }
 
 impl Discovered {
+    /// What becomes of the workspace if `wanted` is a move that it cannot follow. Left as it is, it would count as deleted, and
+    /// the root as a new one.
+    pub fn held_back_from(&self, wanted: &Self) -> Option<Self> {
+        let directory = &wanted.root.id.directory;
+        (self.presence == Presence::Present && self.root.id.directory != *directory).then(|| Self {
+            presence: Presence::Held([directory.clone()].into()),
+            before: wanted.before.clone(),
+            ..self.clone()
+        })
+    }
+
     /// The names that bind it besides its own: the stored ones, and that of its current place, which records of earlier
     /// releases lack.
     pub fn other_names_in(&self, selector: &Selector) -> BTreeSet<String> {

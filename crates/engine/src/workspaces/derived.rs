@@ -146,7 +146,7 @@ impl WorkspaceSettings {
             {
                 invalid.insert(one.name.clone());
                 error = format!(
-                    "the move would take {} to another project, which only the config file can do; move the directory back, or \
+                    "the move would take {} to another project, which only the config file can do; move the directory back, and \
                      first set that workspace's `project` by its `each.key`",
                     one.name
                 );
@@ -154,6 +154,9 @@ impl WorkspaceSettings {
         }
         let refused: Vec<_> = change.changed.extract_if(.., |(_, one)| invalid.contains(&one.name)).collect();
         if !refused.is_empty() {
+            change.changed.extend(refused.iter().filter_map(|(label, one)| {
+                Some((label.clone(), before.workspaces.get(label)?.get(&one.name)?.held_back_from(one)?))
+            }));
             omitted = Omitted { names: refused.into_iter().map(|(_, one)| one.name).collect(), error };
             derived = with(&before, &change);
             config = running.expand(&derived).config;
