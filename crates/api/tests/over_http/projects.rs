@@ -128,6 +128,31 @@ async fn api_workspaces_cannot_leave_the_controls_of_their_project() {
 }
 
 #[tokio::test]
+async fn handover_disables_the_former_teams_notifications() {
+    let blocks = |project: &str| {
+        format!("project \"a\" {{}}\nproject \"b\" {{}}\nworkspace \"ledger\" {{ project = \"{project}\" }}")
+    };
+    let seeding = Seeding::begin().await.with(&blocks("a"));
+    let store = seeding.store.clone();
+    let server = seeding.start().await;
+    let data = store::Notification {
+        destination: store::Destination::Generic,
+        enabled: true,
+        url: store.blobs().put_secret("http://127.0.0.1:9").await.unwrap(),
+        token: None,
+        triggers: Vec::new(),
+    };
+    let organization = lifecycle::id::OrganizationId::CONFIG_FILE;
+    let ledger = server.workspace("ledger").await;
+    let hook = store::Object::new(organization, ledger, Some("chat".into()), data, jiff::Timestamp::now());
+    let id = store.create(hook).await.unwrap().id;
+
+    server.reload(&blocks("b")).await;
+
+    assert!(!store.object::<store::Notification>(id).await.unwrap().data.enabled);
+}
+
+#[tokio::test]
 async fn reload_cannot_take_a_workspace_out_of_a_frozen_project() {
     let blocks = |project: &str| {
         format!("project \"{project}\" {{}}\nworkspace \"ledger\" {{ project = \"{project}\" }}")

@@ -8,8 +8,8 @@ use lifecycle::id::{FileInventoryId, Kind as _, OrganizationId, ProjectId, Works
 use super::{objects, push_in, tags, workspaces};
 use crate::db::{Db, Statement, query};
 use crate::record::{
-    Declared, FileInventory, Labels, Link, Object, ObjectData, ObjectFilter, Project, Relink, ReservedTagKey,
-    TagKind, TeamProjectAccess, Workspace,
+    Declared, FileInventory, Labels, Link, Notification, Object, ObjectData, ObjectFilter, Project, Relink,
+    ReservedTagKey, TagKind, TeamProjectAccess, Workspace,
 };
 use crate::{Conflict, Error, SyncError};
 
@@ -72,6 +72,9 @@ pub(crate) async fn store(
             let project = new.project.or(left).unwrap_or(workspace.project);
             if project != workspace.project {
                 workspaces::set_project(db, &[workspace.id], project).await?;
+                if workspace.project != ORGANIZATION.default_project() {
+                    disable_teams_notifications(db, workspace.id, &after.objects).await?;
+                }
             }
             problems.extend(overridden(db, project, new, &fixed).await?);
             changed.push(workspace.id);
@@ -89,6 +92,20 @@ pub(crate) async fn store(
     )
     .await?;
     Ok(changed)
+}
+
+/// A workspace that leaves a project must not go on telling that team about its runs. `declared` has the config file's objects.
+async fn disable_teams_notifications(
+    db: &mut Db,
+    workspace: WorkspaceId,
+    declared: &BTreeSet<String>,
+) -> Result<(), Error> {
+    let all: Vec<Object<Notification>> = objects::matching(db, &ObjectFilter::within(workspace)).await?;
+    for mut one in all.into_iter().filter(|one| !declared.contains(&one.id.to_string())) {
+        one.data.enabled = false;
+        objects::update(db, &one).await?;
+    }
+    Ok(())
 }
 
 fn refuse(conflicts: Vec<Conflict>) -> Result<(), SyncError> {
