@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use admin::TokenRequest;
 use authz::{Authorizer, Bot, KnownToken, Principal};
+use lifecycle::readiness::CONFIRMED_WAITING;
 use store::{AgentPool, Credential, Object, Project, Run, Token, Workspace};
 use wire::{BotToken, NewBotToken, RevokedTokens, TokenRevocation, TokenStatus, UserRun};
 
@@ -77,7 +78,7 @@ pub(super) fn runs(reader: &Reader, all: Vec<(Run, Workspace)>) -> Vec<UserRun> 
         organization: reader.user.authorizer.organization_name(workspace.organization).to_owned(),
         workspace: workspace.name,
         run: run.id.to_string(),
-        state: run.state.name().to_owned(),
+        state: if run.state.is_apply_queued() { CONFIRMED_WAITING } else { run.state.name() }.to_owned(),
         is_discardable: lifecycle::wire::is_discardable(run.state),
     };
     all.into_iter()
