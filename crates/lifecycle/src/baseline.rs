@@ -1,4 +1,4 @@
-//! Compares a plan's source and state with the workspace's last known ones. A mismatch requires confirmation.
+//! Compares a plan's source, state and team values with the workspace's last known ones. A mismatch requires confirmation.
 //!
 //! These types are stored as JSON, so later releases must be able to read them.
 
@@ -14,6 +14,7 @@ use crate::flag::{self, Flag};
 use crate::id::RunId;
 use crate::revision::{Ancestry, Provenance, Verdicts};
 use crate::rollout::Rollout;
+use crate::team_values::{Shift, TeamValues};
 
 /// The identity of a state in any backend. Unreadable fields are `None`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,6 +64,9 @@ pub struct Basis {
     /// A keyed digest of the plan's variables and settings, without its credentials. Releases up to format 6 did not record it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub inputs: Option<String>,
+    /// What the plan did with the variables of its project's team.
+    #[serde(skip_serializing_if = "TeamValues::is_unknown")]
+    pub team_values: TeamValues,
     /// The policy sets that have checked the plan. Releases up to format 5 did not record them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy_sets: Option<PolicySets>,
@@ -86,7 +90,7 @@ pub struct Basis {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PolicySets(pub BTreeMap<String, Option<String>>);
 
-/// Why a plan may create duplicates or destroy the wrong resources. No such plan is auto-applied.
+/// Why a plan may create duplicates, destroy the wrong resources or use the wrong values. No such plan is auto-applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 #[expect(missing_docs, reason = "the messages describe the variants")]
@@ -103,6 +107,8 @@ pub enum Hazard {
     OlderState,
     #[error("the plan's state may also be that of another workspace")]
     SharedState,
+    #[error("the plan gets other values of the project's team, although no one has edited them")]
+    TeamValuesChanged,
 }
 
 /// The effect of an executed apply on the state.
@@ -129,6 +135,9 @@ pub struct Baseline {
     /// The pairs of locations that a user has confirmed to hold [separate states](crate::shared_state).
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub separate_states: BTreeSet<String>,
+    /// What the last accepted plan did with the variables of its project's team.
+    #[serde(skip_serializing_if = "TeamValues::is_unknown")]
+    pub team_values: TeamValues,
     /// The runs that had started when the result of the last apply arrived. Their plans cannot reflect it.
     pub outdated_runs: Vec<RunId>,
     /// Which commit was accepted.
@@ -166,13 +175,33 @@ impl Baseline {
         });
         let is_unsettled = |pair| !self.separate_states.contains(pair);
         let is_shared = basis.is_some_and(|basis| basis.shared_with.keys().any(is_unsettled));
-        [source, state, is_shared.then_some(Hazard::SharedState)].into_iter().flatten()
+        let team = basis.filter(|basis| self.has_team_shifts(basis)).map(|_| Hazard::TeamValuesChanged);
+        [source, state, is_shared.then_some(Hazard::SharedState), team].into_iter().flatten()
     }
 
-    /// The old and new values of the settings that cause a hazard, or the workspaces that do.
+    /// The team's values whose effect has changed without an edit since the last accepted plan, by name.
+    pub fn team_shifts(&self, found: &TeamValues) -> BTreeSet<(String, Shift)> {
+        if self.is_new() { BTreeSet::new() } else { found.shifts_since(&self.team_values) }
+    }
+
+    fn has_team_shifts(&self, basis: &Basis) -> bool {
+        !self.team_shifts(&basis.team_values).is_empty()
+    }
+
+    /// Whether there is no earlier plan to compare with, not even one of an earlier release.
+    fn is_new(&self) -> bool {
+        self.team_values.is_unknown()
+            && self.fingerprints == Fingerprints::default()
+            && !self.state.has_resources
+    }
+
+    /// The old and new values of the settings that cause a hazard, or the workspaces or variables that do.
     pub fn changes(&self, hazard: Hazard, basis: &Basis) -> Vec<String> {
         if hazard == Hazard::SharedState {
             return Vec::from_iter(BTreeSet::from_iter(basis.shared_with.values().cloned()));
+        }
+        if hazard == Hazard::TeamValuesChanged {
+            return self.team_shifts(&basis.team_values).iter().map(|(name, shift)| shift.of(name)).collect();
         }
         let described = self.changed(hazard, basis).filter_map(|(old, new)| {
             Some(describe_changes(self.fingerprints.values.get(old), basis.fingerprints.values.get(new)?))
@@ -216,6 +245,9 @@ impl Baseline {
     /// Records a plan of the whole configuration that was applied.
     pub fn accept(&mut self, basis: Option<&Basis>) {
         self.separate_states.extend(basis.iter().flat_map(|basis| basis.shared_with.keys().cloned()));
+        if let Some(basis) = basis {
+            self.team_values = basis.team_values.clone();
+        }
         self.adopt(basis);
     }
 
@@ -230,8 +262,12 @@ impl Baseline {
     }
 
     /// Like [`Self::accept`], for a plan without changes. No one has confirmed it, so it accepts no source or state that only a
-    /// repository has chosen, and does not show that another workspace's state is separate.
+    /// repository has chosen, and does not show that another workspace's state is separate. Nor does it accept a shift of a
+    /// team's value, which only later code may use.
     pub fn accept_empty(&mut self, basis: Option<&Basis>) {
+        if let Some(basis) = basis.filter(|basis| !self.has_team_shifts(basis)) {
+            self.team_values = basis.team_values.clone();
+        }
         let is_changed = |hazard| matches!(hazard, Hazard::SourceChanged | Hazard::LocationChanged);
         if !(basis.is_some_and(|basis| basis.is_discovered && !basis.accepts_new_state)
             && self.hazards(basis).any(is_changed))
@@ -242,6 +278,9 @@ impl Baseline {
 
     /// Fills in unknown fields from a plan that has or creates resources, so that later changes are detected.
     pub fn initialize(&mut self, basis: &Basis) {
+        if self.team_values.is_unknown() && !basis.team_values.is_unknown() {
+            self.team_values = TeamValues { is_inferred: !self.is_new(), ..basis.team_values.clone() };
+        }
         self.fingerprints = self.fingerprints.or(&basis.fingerprints);
         if !self.state.has_resources && basis.state.has_resources {
             self.state = basis.state.clone();

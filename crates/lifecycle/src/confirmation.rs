@@ -96,6 +96,7 @@ impl ReasonKind {
             | Self::UnrelatedState
             | Self::OlderState
             | Self::SharedState
+            | Self::TeamValuesChanged
             | Self::FirstPlan
             | Self::UpstreamDoubt
             | Self::NewerCommit
@@ -133,6 +134,7 @@ impl Reason {
             Self::Hazard(Hazard::UnrelatedState, _) => ReasonKind::UnrelatedState,
             Self::Hazard(Hazard::OlderState, _) => ReasonKind::OlderState,
             Self::Hazard(Hazard::SharedState, _) => ReasonKind::SharedState,
+            Self::Hazard(Hazard::TeamValuesChanged, _) => ReasonKind::TeamValuesChanged,
             Self::FirstPlan => ReasonKind::FirstPlan,
             Self::NewExternalState => ReasonKind::NewExternalState,
             Self::NotReviewed => ReasonKind::NotReviewed,

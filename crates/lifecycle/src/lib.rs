@@ -81,6 +81,7 @@ pub mod state_edit;
 pub mod status;
 mod step;
 mod task_stage;
+pub mod team_values;
 pub mod turns;
 pub mod unapplied_plan;
 pub mod undo;

@@ -196,6 +196,56 @@ async fn values_stay_with_their_project_and_outlast_the_block() {
     world.reaches(&destroy, "Applied").await;
 }
 
+/// Queues a run that asks to be auto-applied, and confirms it once it waits with these details.
+async fn confirm_shift(world: &World, details: &[&str]) {
+    let run = world.auto_applies("net", "Needs Confirmation").await;
+    let shown = json_of(world, &format!("run show {}", run.id))["wait_reasons"].to_string();
+    assert_has(&shown, &["team-values-changed"]);
+    assert_has(&shown, details);
+    assert!(!shown.contains("of-team"), "{shown}");
+    world.act("owner", &run, RunAction::Apply).await.unwrap();
+    world.reaches(&run, "Applied").await;
+}
+
+#[tokio::test]
+async fn value_that_a_move_takes_away_holds_even_later_code() {
+    let world = payments(Setup::new(), "variables = { password = \"of-file\" }");
+    team(&world, "variable set zone of-team -w net");
+    team(&world, "variable-set create keys");
+    team(&world, "variable set API_KEY of-team --env -s keys");
+    team(&world, "variable-set attach keys --project payments");
+    world.auto_applies("net", "Applied").await;
+
+    let moved = |config: String| config.replace(IN_PAYMENTS, "project = \"shop\"");
+    let copy = moved(std::fs::read_to_string(world.config_file()).unwrap());
+    std::fs::write(world.path().join("copy.hcl"), copy).unwrap();
+    assert_has(&ok(&world, "config diff copy.hcl"), &["will need confirmation", "API_KEY and zone"]);
+    world.change_config(moved).await;
+    world.auto_applies("net", "No Changes").await;
+    std::fs::write(world.source("net").join("later.tf"), "output \"zone\" { value = var.zone }").unwrap();
+    confirm_shift(&world, &["API_KEY stays with", "zone stays with the workspace's former project"]).await;
+
+    for edit in ["variable set zone new -w net", "variable delete zone -w net"] {
+        assert_eq!(piped(&world, OTHER_TEAM, edit, "").0, 0);
+        world.auto_applies("net", "Applied").await;
+    }
+}
+
+#[tokio::test]
+async fn value_that_a_variable_file_overrides_or_frees_holds_the_plan() {
+    let world = payments(Setup::new(), "var_files = [\"prod.tfvars\"]");
+    let write = |more: &str| {
+        std::fs::write(world.source("net").join("prod.tfvars"), format!("password = \"a\"\n{more}")).unwrap();
+    };
+    write("");
+    team(&world, "variable set size of-team -w net");
+    world.auto_applies("net", "Applied").await;
+    write("size = \"of-file\"\n");
+    confirm_shift(&world, &["size is overridden"]).await;
+    write("");
+    confirm_shift(&world, &["size was ignored and now applies"]).await;
+}
+
 #[tokio::test]
 async fn teams_manage_their_own_sets_and_notifications() {
     let world = payments(Setup::new(), "");
@@ -234,7 +284,7 @@ async fn teams_manage_their_own_sets_and_notifications() {
 #[tokio::test]
 async fn whoever_changes_a_variable_cannot_approve_it_alone() {
     let net = format!(
-        "workspace \"net\" {{\n{IN_PAYMENTS}\naccess = {{ operators = \"write\", admins = \"admin\" }}\n}}"
+        "workspace \"net\" {{\n{IN_PAYMENTS}\n# later\naccess = {{ operators = \"write\", admins = \"admin\" }}\n}}"
     );
     let world = Setup::new().block(PROJECTS).block(&net).start();
     TerraformClient::init_net(&world, Block::Cloud, terraform::SIMPLE)
@@ -264,4 +314,11 @@ async fn whoever_changes_a_variable_cannot_approve_it_alone() {
     team(&world, "variable-set attach sizes --project payments");
     assert!(needs_more_than_team("").await);
     assert!(!needs_more_than_team(" --var size=other").await);
+
+    // An apply that ignores a value does not approve it.
+    let line = "variables = { size = \"of-file\" }";
+    world.change_config(|config| config.replace("# later", line)).await;
+    assert!(!needs_more_than_team("").await);
+    world.change_config(|config| config.replace(line, "")).await;
+    assert!(needs_more_than_team("").await);
 }

@@ -113,7 +113,9 @@ pub(super) async fn diff(
             format!("the workspaces of the block {label} are unknown until its repository can be searched");
         workspaces.push(WorkspaceEffect::new(format!("{label}-*"), WorkspaceEffectKind::Discover, message));
     }
-    for (name, changes) in Box::pin(engine.preview_confirmations(&new, &synced)).await? {
+    let mut confirmations = Box::pin(engine.preview_confirmations(&new, &synced)).await?;
+    confirmations.extend(Box::pin(engine.preview_moves(&new, &synced)).await?);
+    for (name, changes) in confirmations {
         let message =
             format!("the next plan of {name} will need confirmation if it has changes, because {changes}");
         workspaces.push(WorkspaceEffect::new(name, WorkspaceEffectKind::Confirm, message));

@@ -9,7 +9,7 @@ use serde_json::Value;
 use store::{Digest, Settings};
 
 /// The settings that a plan does not depend on, or that another one stands for. Every other setting counts.
-const EXCEPTIONS: [&str; 20] = [
+const EXCEPTIONS: [&str; 21] = [
     "description",
     "notes",
     "auto-apply",
@@ -27,6 +27,7 @@ const EXCEPTIONS: [&str; 20] = [
     "api-environment",
     "team-environment",
     "team-variables",
+    "team-values",
     "ignored-variables",
     "replaced-environment",
     "fixed-variables",

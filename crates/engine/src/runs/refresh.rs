@@ -116,7 +116,8 @@ impl Context {
     }
 }
 
-fn with_credentials(queued: Settings, current: Settings) -> Settings {
+fn with_credentials(mut queued: Settings, current: Settings) -> Settings {
+    queued.team_values.environment = current.team_values.environment;
     let Settings {
         environment,
         sensitive_environment,
@@ -156,6 +157,7 @@ fn at_start(
         current.variables = queued.variables;
         current.sensitive_variables = queued.sensitive_variables;
         current.team_variables = queued.team_variables;
+        current.team_values.inputs = queued.team_values.inputs;
         current.fixed_variables = queued.fixed_variables;
     }
     if is_discovered {

@@ -44,6 +44,7 @@ pub(super) async fn of_plan(
         is_external: matches!(target, Some(Target::Backend(_))),
         accepts_new_state: run.options.allow_new_state && run.facts.consent == Consent::Creator,
         is_discovered: is_discovered(context, run).await?,
+        team_values: Box::pin(context.settings.team_values_of(run, &settings)).await?,
         follows: baseline.rollout.doubts.proven().map(str::to_owned),
         ..selection.basis(&baseline.fingerprints)
     };

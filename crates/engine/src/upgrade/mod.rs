@@ -2,6 +2,7 @@
 
 mod baselines;
 mod run_variables;
+mod team_values;
 
 use store::UpgradeStep;
 
@@ -28,5 +29,5 @@ pub(crate) async fn take_due_steps(context: &Context) -> Result<(), store::Error
         store.complete_audit_log().await?;
         store.finish_upgrade(UpgradeStep::AuditFacts).await?;
     }
-    Ok(())
+    Box::pin(team_values::infer_missing(context)).await
 }

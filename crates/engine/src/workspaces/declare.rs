@@ -6,7 +6,7 @@ use config::{
     Config, DefinedAt, NotificationConfig, RunTaskConfig, Sensitive, VariableSetConfig, WorkspaceConfig,
 };
 use jiff::Timestamp;
-use lifecycle::id::{Id, Kind, OrganizationId, VariableSetId, WorkspaceId};
+use lifecycle::id::{Id, Kind, OrganizationId, ProjectId, VariableSetId, WorkspaceId};
 use serde_json::Value;
 use store::{
     Declared, Digest, Labels, Notification, Object, ObjectData, Project, RunTask, Variable, VariableCategory,
@@ -81,7 +81,7 @@ pub(super) fn declare(
     for workspace in config.workspaces.values().chain(config.retired.values()) {
         let Some(id) = workspaces.get(workspace.name.as_str()).map(ToString::to_string) else { continue };
         let labels = Labels {
-            project: workspace.project.as_deref().map(|name| id_of(ORGANIZATION, name)),
+            project: workspace.project.as_deref().map(project_id),
             tags: workspace.tags.clone(),
             tag_names: workspace.tag_names.clone(),
         };
@@ -95,6 +95,11 @@ pub(super) fn declare(
         }
     }
     (all.declared, all.managed)
+}
+
+/// The ID of the config file's project of this name.
+pub(crate) fn project_id(name: &str) -> ProjectId {
+    id_of(ORGANIZATION, name)
 }
 
 /// Derives a stable ID. Changing this function would replace every stored object.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::mem::take;
 
+use lifecycle::team_values::TeamValues;
 use serde::{Deserialize, Serialize};
 use store::{Settings, Source, VariableSetScope};
 
@@ -41,6 +42,7 @@ impl LastSettings {
             settings.api_environment.remove(&key);
         }
         settings.ignored_variables.clear();
+        settings.team_values = TeamValues::default();
         if let Some(Source::Git { url, .. }) = &mut settings.source {
             *url = public_url(url);
         }

@@ -16,6 +16,7 @@ use store::{
 use versions::{Engine, EngineSettings, Version};
 
 use super::running::WorkspaceSettings;
+use super::team_values;
 use crate::run_data::snapshot;
 use crate::workspaces::layers::layers;
 
@@ -209,6 +210,7 @@ impl WorkspaceSettings {
         let ignored =
             stored.ignored.iter().map(|(variable, why)| (variable.data.key.clone(), why.to_string()));
         settings.ignored_variables = ignored.collect();
+        settings.team_values = team_values::of(workspace, &stored, settings);
         Ok(())
     }
 }

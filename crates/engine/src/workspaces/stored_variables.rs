@@ -63,13 +63,38 @@ impl WorkspaceSettings {
         let config = self.config();
         let block = config.block_of(&workspace.name);
         let mut all = self.named_variables(workspace, block).await?;
-        let Some(block) = block else { return Ok(all) };
-        for file in block.command_options.var_files.iter().rev() {
-            let place = format!("{} (variable file {file})", config.short_location(&block.defined_at));
-            let text = self.read_file(&config, block, file).await.unwrap_or_default();
-            names_in(&text).iter().for_each(|name| all.add(VariableCategory::Terraform, name, &place));
+        if let Some(block) = block {
+            self.add_variable_files(&config, block, None, &mut all).await;
         }
         Ok(all)
+    }
+
+    /// What the block's variable files are known to set at this commit, or else at the current one.
+    pub(super) async fn in_variable_files(
+        &self,
+        workspace: &Workspace,
+        commit: Option<&str>,
+    ) -> FileVariables {
+        let config = self.config();
+        let mut all = FileVariables::default();
+        if let Some(block) = config.block_of(&workspace.name) {
+            self.add_variable_files(&config, block, commit, &mut all).await;
+        }
+        all
+    }
+
+    async fn add_variable_files(
+        &self,
+        config: &Config,
+        block: &WorkspaceConfig,
+        commit: Option<&str>,
+        all: &mut FileVariables,
+    ) {
+        for file in block.command_options.var_files.iter().rev() {
+            let place = format!("{} (variable file {file})", config.short_location(&block.defined_at));
+            let text = self.read_file(config, block, commit, file).await.unwrap_or_default();
+            names_in(&text).iter().for_each(|name| all.add(VariableCategory::Terraform, name, &place));
+        }
     }
 
     async fn named_variables(
@@ -87,8 +112,14 @@ impl WorkspaceSettings {
         Ok(all)
     }
 
-    /// A file of the block's directory, or of the current commit if its repository is watched.
-    async fn read_file(&self, config: &Config, block: &WorkspaceConfig, file: &str) -> Option<String> {
+    /// A file of the block's directory, or of a commit if its repository is watched. The default is the current commit.
+    async fn read_file(
+        &self,
+        config: &Config,
+        block: &WorkspaceConfig,
+        commit: Option<&str>,
+        file: &str,
+    ) -> Option<String> {
         let path = normalized(&Path::new(&block.working_directory).join(file))?;
         let path = match &block.source {
             _ if path.is_absolute() => path,
@@ -97,8 +128,9 @@ impl WorkspaceSettings {
                 let registry = self.repositories.registry().await.ok()?;
                 let live = &registry.repository_of(config, git)?.live;
                 let tags = block.vcs.as_ref().and_then(|vcs| vcs.tags.as_ref());
-                let tip = Position::at(&*live.refs()?, &git.reference, tags).tip?;
-                return live.mirror.file_text(&format!("{}:{}", tip.sha, path.display())).await.ok();
+                let tip = || Some(Position::at(&*live.refs()?, &git.reference, tags).tip?.sha.to_string());
+                let commit = commit.map(str::to_owned).or_else(tip)?;
+                return live.mirror.file_text(&format!("{commit}:{}", path.display())).await.ok();
             }
             None => return None,
         };

@@ -247,7 +247,7 @@ impl StoredVariables {
     }
 
     /// Whether the variable is the workspace's own, or that of a project's set.
-    pub(super) fn is_teams(&self, variable: &Object<Variable>) -> bool {
+    pub(crate) fn is_teams(&self, variable: &Object<Variable>) -> bool {
         let set = self.sets.iter().find(|one| one.set.id.to_string() == variable.parent);
         set.is_none_or(AppliedSet::is_project_owned)
     }

@@ -100,6 +100,9 @@ pub struct Settings {
     /// The team's variables that have no effect, each with the reason.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub ignored_variables: BTreeMap<String, String>,
+    /// What a run does with each of the team's variables.
+    #[serde(skip_serializing_if = "lifecycle::team_values::TeamValues::is_unknown")]
+    pub team_values: lifecycle::team_values::TeamValues,
     /// Whether the environment is the weaker one for pull requests. Set only in the settings of a run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_weaker_environment: bool,

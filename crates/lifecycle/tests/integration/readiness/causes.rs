@@ -17,6 +17,7 @@ use lifecycle::readiness::{
     WorkspaceSnapshot,
 };
 use lifecycle::revision::{Arrival, Revision};
+use lifecycle::team_values::{Effect, Group, TeamVariable};
 use lifecycle::{Consent, Refresh, State, Work, rollout};
 
 use super::{FULL, PLANNING, entry, flag, id, lock, unblocked};
@@ -167,6 +168,11 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         ReasonKind::UnrelatedState => basis.state = state("b", 5, true),
         ReasonKind::OlderState => basis.state = state("a", 4, true),
         ReasonKind::SharedState => basis.shared_with = [("a b".into(), "other".into())].into(),
+        ReasonKind::TeamValuesChanged => {
+            let variable = TeamVariable { name: "size".into(), is_of_set: false, effect: Effect::Withheld };
+            basis.team_values.inputs =
+                Some(Group { project: id(1).sibling(), variables: [(id(2).sibling(), variable)].into() });
+        }
         ReasonKind::FirstPlan => workspace.settings.confirms_first_plan = Some(true),
         ReasonKind::NewExternalState => {
             (baseline.state, *basis) =
