@@ -13,7 +13,7 @@ const BYTE_ORDER_MARK: &str = "\u{feff}";
 /// A heading, and the cell of an apply.
 type Column = (&'static str, fn(&Applied) -> String);
 
-const COLUMNS: [Column; 23] = [
+const COLUMNS: [Column; 24] = [
     ("started_at", |one| time(one.started_at)),
     ("ended_at", |one| one.ended_at.map(time).unwrap_or_default()),
     ("workspace", |one| one.workspace.clone()),
@@ -35,6 +35,7 @@ const COLUMNS: [Column; 23] = [
     ("started_by", |one| one.started_by.clone()),
     ("authors", |one| one.authors.join(", ")),
     ("approvers", Applied::approval),
+    ("uncounted_confirmers", |one| one.uncounted_confirmers.join(", ")),
     ("reviewers", |one| lines(&one.reviewers)),
     ("overrides", |one| lines(&one.overrides)),
     ("reviewed_plan", |one| one.reviewed_plan().to_owned()),

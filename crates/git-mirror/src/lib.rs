@@ -6,6 +6,7 @@
 //! - No hook or filter runs. Nothing is checked out, except conflicting files with Git older than 2.38.
 //! - Every Git process has time and output limits, and is killed with its children when its future is dropped.
 
+mod authorship;
 mod cache;
 mod edits;
 mod fetch;
@@ -17,6 +18,7 @@ mod package;
 mod parse;
 mod trees;
 
+pub use authorship::{Work, WorkKind};
 pub use cache::Wanted;
 pub use edits::{CommitScript, Edit, InvalidEdits, is_hash};
 pub use fetch::Access;

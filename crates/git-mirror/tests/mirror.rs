@@ -199,3 +199,36 @@ async fn log_counts_a_merge_as_one_commit() {
     assert_eq!(log(Some(&first)).await, [r#"/Merge it: {"new é", "old"}"#, ": {}"]);
     assert_eq!(log(None).await[2], r#"First: {"old"}"#);
 }
+
+#[tokio::test]
+async fn work_has_the_authors_of_merged_branches_and_omits_rebased_commits() {
+    let directory = tempfile::tempdir().unwrap();
+    let applied = sh(
+        directory.path(),
+        r#"git init -q -b old work; cd work
+        by() { echo "$1" >> "$2"; git add -A; git commit -qm Edit -m "$3" --author "$1 <a@b.c>"; }
+        by First base; git branch main
+        by Gone dropped; by Rebased kept; git rev-parse HEAD
+        git checkout -q main; git cherry-pick old > /dev/null
+        git checkout -qb topic; by Quinn shared 'Co-authored-by: Co Author <d@e.f>'
+        git checkout -q main; by Dev shared
+        git merge -q topic > /dev/null 2>&1 || by Merger shared"#,
+    );
+    let (mirror, access) = mirror_of(directory.path(), &directory.path().join("work").display().to_string());
+    let tip = mirror.fetch(&access, false).await.unwrap().branches["main"].clone();
+
+    let work = mirror.work_between(Some(&applied), &tip).await.unwrap();
+
+    let mut found =
+        Vec::from_iter(work.iter().map(|one| format!("{:?} {:?} {:?}", one.kind, one.authors, one.paths)));
+    found.sort();
+    let expected = [
+        r#"Added ["Dev"] {"shared"}"#,
+        r#"Added ["Quinn", "Co Author"] {"shared"}"#,
+        r#"Merged ["Merger"] {"shared"}"#,
+        r#"Removed ["Gone"] {"dropped"}"#,
+    ];
+    assert_eq!(found, expected);
+    let all = mirror.work_between(None, &tip).await.unwrap();
+    assert!(all.len() == 5 && all.iter().all(|one| one.kind != git_mirror::WorkKind::Removed), "{all:?}");
+}

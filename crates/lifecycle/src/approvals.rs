@@ -15,6 +15,9 @@ use crate::reviews::{Reviews, Withdrawals};
 pub struct Approvals {
     /// `None` unless a rule has covered the workspace.
     pub authors: Option<Contributions>,
+    /// The authors according to git and the daemon, if `authors` may lack some. Nothing verifies git's names, so no rule reads them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub credited: Option<Authors>,
     /// At most one for each principal, oldest first.
     pub confirmations: Vec<Confirmation>,
     /// The reviews of its pull requests. One can count as an approval, but is no confirmation.
@@ -61,6 +64,11 @@ pub struct Confirmation {
 }
 
 impl Confirmation {
+    /// Whether rules have matched the plan, and none of them has counted it.
+    pub fn is_uncounted(&self) -> bool {
+        !self.rules.is_empty() && !self.rules.values().any(|counted| *counted)
+    }
+
     /// Whether the plan had this warning when it was confirmed.
     pub fn covers(&self, warning: &Reason) -> bool {
         match &self.seen {
@@ -184,13 +192,23 @@ impl Approvals {
         let all = all.chain(self.reviews.all.iter_mut().flat_map(|one| &mut one.user));
         all.chain(&mut self.fetch_overridden_by).filter(|by| *by == name).for_each(|by| label.clone_into(by));
         let authors = self.authors.iter_mut().flat_map(|authors| &mut authors.all).map(|one| &mut one.users);
-        for users in authors.chain([&mut self.reviews.counted]) {
+        let credited = self.credited.iter_mut().map(|one| &mut one.users);
+        for users in authors.chain(credited).chain([&mut self.reviews.counted]) {
             if users.remove(name) {
                 users.insert(label.to_owned());
             }
         }
         let withdrawn = Vec::from_iter(self.withdrawn_reviews.extract_if(.., |(by, _)| by == name));
         self.withdrawn_reviews.extend(withdrawn.into_iter().map(|(_, number)| (label.to_owned(), number)));
+    }
+
+    /// Records how the confirmations count as the apply starts. An approver may since have left a team, or turned out to be an author.
+    pub fn settle(&mut self, requirements: &[Requirement]) {
+        for one in &mut self.confirmations {
+            for rule in requirements {
+                *one.rules.entry(rule.name().to_owned()).or_insert(true) &= rule.accepts(&one.by);
+            }
+        }
     }
 
     /// Takes over the confirmations of an earlier, matching plan.
@@ -225,6 +243,23 @@ impl Requirement {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn approver_who_turns_out_to_be_an_author_has_not_counted() {
+        let members = BTreeSet::from(["ada".to_owned(), "bob".to_owned()]);
+        let rule = |author| vec![Requirement::new("db", 1, members.clone(), &[author])];
+        let confirm = |by: &str| Change::Confirm(Confirmation { by: by.into(), ..Confirmation::default() });
+        let changes = [confirm("ada"), confirm("bob"), Change::Bind(rule(Authors::unknown("it failed")))];
+        let mut approvals = Approvals::default().after(&changes).unwrap();
+        assert!(!approvals.confirmations.iter().any(Confirmation::is_uncounted));
+
+        approvals.settle(&rule(Authors::user("ada")));
+
+        assert_eq!(
+            Vec::from_iter(approvals.confirmations.iter().map(Confirmation::is_uncounted)),
+            [true, false]
+        );
+    }
 
     #[test]
     fn withdrawal_removes_overrides_and_needs_a_confirmation() {

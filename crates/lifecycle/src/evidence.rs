@@ -38,10 +38,13 @@ pub struct Applied {
     pub commit: Option<String>,
     /// The merged pull requests that it put into effect.
     pub pull_requests: Vec<MergedPullRequest>,
-    /// Who wrote it.
+    /// Those whose work it put into effect. A note says if there may be others.
     pub authors: Vec<String>,
-    /// Everyone who confirmed the plan, or whose review counted as an approval.
+    /// Those whose confirmation or review counted for an approval rule. If none applied, everyone who confirmed the plan.
     pub approvers: Vec<String>,
+    /// Those who confirmed the plan without counting for a rule, such as its author.
+    #[serde(default)]
+    pub uncounted_confirmers: Vec<String>,
     /// Whether the apply started without a confirmation of its plan.
     pub is_auto_applied: bool,
     /// The reviews of its pull requests on the forge.

@@ -1,8 +1,7 @@
 //! Pure functions that turn runs and pushed states into the record of what was applied.
 
-use std::collections::BTreeSet;
-
 use lifecycle::access::DAEMON;
+use lifecycle::approvals::Contributions;
 use lifecycle::catalog::ReasonKind;
 use lifecycle::evidence::{
     Applied, AppliedCounts, AppliedKind, AppliedOverride, AppliedResult, MergedPullRequest,
@@ -31,11 +30,15 @@ impl Launched<'_> {
         let fetched = self.configuration.and_then(|version| version.commit.as_ref());
         let pinned = run.options.commit.as_ref().map(|commit| &commit.sha);
         let mut approvers = run.approvers();
+        let mut uncounted_confirmers = run.uncounted_confirmers();
         if run.is_auto_applied()
             && run.facts.consent == Consent::Creator
             && !approvers.contains(&run.created_by)
         {
-            approvers.push(run.created_by.clone());
+            // A rule lets such a plan through only for its reviews, or by an override.
+            let has_rule = !(approvers.is_empty() && run.approvals().overridden_rules.is_empty());
+            let list = if has_rule { &mut uncounted_confirmers } else { &mut approvers };
+            list.push(run.created_by.clone());
         }
         Applied {
             id: run.id.to_string(),
@@ -58,6 +61,7 @@ impl Launched<'_> {
             commit: pinned.or(fetched.map(|commit| &commit.sha)).cloned(),
             authors: self.authors(&pull_requests),
             approvers,
+            uncounted_confirmers,
             is_auto_applied: run.is_auto_applied(),
             reviewers: run.approvals().reviews.all.iter().map(Review::described).collect(),
             overrides: self.overrides().chain(self.accepted_warnings()).collect(),
@@ -67,22 +71,30 @@ impl Launched<'_> {
         }
     }
 
-    /// The users that an approval rule has identified. Unless that is all of them, also those that the code itself names.
+    /// The users that an approval rule has identified. Unless that is all of them, also those whom git and the forge name.
     fn authors(&self, pull_requests: &[MergedPullRequest]) -> Vec<String> {
         let run = self.run;
-        let counted = run.approvals().authors.as_ref();
-        let mut all =
-            BTreeSet::from_iter(counted.iter().flat_map(|authors| &authors.all).flat_map(|one| &one.users));
-        // Only an ordinary apply puts the work of the commit's author into effect.
+        let mut all = run.authors();
         if kind(run) != AppliedKind::Apply {
             all.insert(&run.created_by);
-        } else if all.is_empty() || counted.is_some_and(|authors| !authors.is_complete()) {
+        } else if !run.approvals().authors.as_ref().is_some_and(Contributions::is_complete) {
             all.extend(pull_requests.iter().map(|one| &one.author));
-            if let Some(version) = self.configuration.filter(|_| pull_requests.is_empty()) {
-                all.extend(version.created_by.as_ref().or_else(|| version.commit.as_ref()?.author.as_ref()));
-            }
         }
         all.into_iter().filter(|name| !name.is_empty() && *name != DAEMON).cloned().collect()
+    }
+
+    /// Why it may have other authors.
+    fn doubt_about_authors(&self) -> Option<&str> {
+        let run = self.run;
+        let approvals = run.approvals();
+        match (&approvals.authors, &approvals.credited) {
+            (Some(counted), _) => counted.all.iter().find_map(|one| one.unknown.as_deref()),
+            (None, Some(credited)) => credited.unknown.as_deref(),
+            (None, None) if kind(run) == AppliedKind::Apply => {
+                Some("an earlier release planned it, and did not record them")
+            }
+            (None, None) => (run.created_by == DAEMON).then_some("the daemon started it"),
+        }
     }
 
     /// An override of the policies is an event, and any other has a note.
@@ -142,17 +154,15 @@ impl Launched<'_> {
     fn notes(&self, pull_requests: &[MergedPullRequest]) -> Vec<String> {
         let run = self.run;
         let approvals = run.approvals();
-        let unknown =
-            approvals.authors.iter().flat_map(|authors| &authors.all).find_map(|one| one.unknown.as_ref());
         let is_unread = approvals.reviews.reading != Reading::Complete && !pull_requests.is_empty();
         let uploader = self.configuration.and_then(|version| version.created_by.as_ref());
         let options = &run.options;
         let listed =
             |words: &str, all: &[String]| (!all.is_empty()).then(|| format!("{words} {}.", all.join(", ")));
         let all = [
-            unknown.map(|why| format!("It may have other authors, because {why}.")),
+            self.doubt_about_authors().map(|why| format!("It may have other authors, because {why}.")),
             is_unread.then(|| "The reviews of its pull requests were not read from the forge.".to_owned()),
-            uploader.map(|user| format!("Its code was uploaded by {user}.")),
+            uploader.map(|user| uploaded_by(user)),
             options.undoes.as_ref().map(|undone| format!("It undoes {}.", undone.run)),
             listed("It targets only", &options.plan.target_addrs),
             listed("It excludes", &options.exclude_addrs),
@@ -160,6 +170,25 @@ impl Launched<'_> {
             listed("It has its own values of", &options.variable_names),
         ];
         all.into_iter().flatten().collect()
+    }
+}
+
+fn uploaded_by(user: &str) -> String {
+    format!("Its code was uploaded by {user}.")
+}
+
+/// Replaces a user's name. Accounts on a forge keep theirs.
+pub(crate) fn relabel(applied: &mut Applied, name: &str, label: &str) {
+    let Applied { started_by, authors, approvers, uncounted_confirmers, reviewers, overrides, notes, .. } =
+        applied;
+    let listed = authors.iter_mut().chain(approvers).chain(uncounted_confirmers);
+    let reviewing = reviewers.iter_mut().flat_map(|one| &mut one.user);
+    let overriding = overrides.iter_mut().map(|one| &mut one.by);
+    for user in listed.chain(reviewing).chain(overriding).chain([started_by]).filter(|user| *user == name) {
+        label.clone_into(user);
+    }
+    for note in notes.iter_mut().filter(|note| **note == uploaded_by(name)) {
+        *note = uploaded_by(label);
     }
 }
 

@@ -17,10 +17,12 @@ pub struct RunOrigin {
     pub commit_subject: Option<String>,
     /// The commit's page on its forge.
     pub commit_url: Option<String>,
-    /// The users that an approval rule counts as authors. Without a rule, the author of the pull request or the commit.
+    /// The users that an approval rule counts as authors. Without a rule, those whose commits, upload or variables are new.
     pub authors: Vec<String>,
-    /// Everyone who has confirmed the plan, or whose review counted for its apply.
+    /// Those whose confirmation or review counts for an approval rule. If none applies, everyone who has confirmed the plan.
     pub approvers: Vec<String>,
+    /// Those who have confirmed the plan without counting for a rule, such as its author.
+    pub uncounted_confirmers: Vec<String>,
     /// Those who have reviewed the pull requests that the run puts into effect.
     pub reviewers: Vec<Reviewer>,
     /// The users who have overridden a freeze or an approval rule.

@@ -65,6 +65,11 @@ impl Forge {
 
     /// Commits the files to the current branch, and returns the commit. An empty text deletes a file.
     pub fn push(&self, files: &[(&str, &str)]) -> String {
+        self.push_as("Ada", files)
+    }
+
+    /// The same, with this author.
+    pub fn push_as(&self, author: &str, files: &[(&str, &str)]) -> String {
         for (name, text) in files {
             let file = self.repository().join(name);
             std::fs::create_dir_all(file.parent().expect("a parent")).expect("a directory");
@@ -72,7 +77,8 @@ impl Forge {
                 .expect("a file");
         }
         self.git(&["add", "--all"]);
-        self.git(&["commit", "--quiet", "--message", &format!("Edit <{}>", files[0].0)]);
+        let author = format!("--author={author} <{}@example.com>", author.to_lowercase());
+        self.git(&["commit", "--quiet", &author, "--message", &format!("Edit <{}>", files[0].0)]);
         self.git(&["rev-parse", "HEAD"])
     }
 

@@ -4,9 +4,9 @@ use client::{NewRun, RunAction};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
-use super::{each, fails, ok, piped};
+use super::{each, fails, json_of, ok, piped};
 use crate::page::Visitor;
-use crate::support::{Setup, World, binary, terraform, token};
+use crate::support::{Forge, Setup, World, binary, terraform, token, wait_for};
 
 const GUIDE: &str = include_str!("../../../docs/guides/audit-evidence.md");
 const FORMULA: &str = "=HYPERLINK(\"http://x\", \"<b>größe\")";
@@ -139,4 +139,109 @@ async fn list_says_when_it_is_incomplete_or_the_question_is_wrong() {
     fails(&world, "owner", "run list --applied --since 2026-02-01 --until 2026-01-01", 2, "must end after");
     fails(&world, "owner", "run list --applied --since soon", 2, "expected a time");
     fails(&world, "owner", "run list --csv", 2, "--applied");
+}
+
+/// Each value of `size`, and each release, changes its resource.
+fn sized(release: u32) -> String {
+    format!(
+        "variable \"size\" {{ default = 0 }}\nresource \"terraform_data\" \"it\" {{ input = [var.size, {release}] }}"
+    )
+}
+
+/// The workspace `app`, to which Old's commit was applied. Its variables belong to the user `stranger`.
+async fn applied_once(settings: &str) -> (World, Forge) {
+    let setup = Setup::new();
+    let forge = Forge::start(setup.path(), &[("other/main.tf", terraform::SIMPLE)]);
+    forge.push_as("Old", &[("app/main.tf", &sized(1))]);
+    let blocks = format!(
+        "team \"shop\" {{ members = [\"stranger\"] }}\nproject \"shop\" {{ access = {{ shop = \"admin\" }} }}\n\
+         workspace \"app\" {{\n{}\nworking_directory = \"app\"\nproject = \"shop\"\n{settings}\n}}",
+        forge.source()
+    );
+    let world = setup.block(&forge.connection()).block(&blocks).start();
+    world.workspace("app").await;
+    world.queue_as("owner", "app", NewRun::default()).await;
+    assert_eq!(apply(&world).await["authors"], json!(["Old"]));
+    (world, forge)
+}
+
+/// Confirms the next plan of `app`, and returns its record.
+async fn apply(world: &World) -> Value {
+    let waiting =
+        async || Some(json_of(world, "run show app")).filter(|run| run["state"] == "Needs Confirmation");
+    let run = wait_for("a plan waits", waiting).await;
+    ok(world, &format!("run confirm {} --follow", run["id"].as_str().unwrap()));
+    let record = json_of(world, "run list --applied")["applies"][0].take();
+    assert_eq!((&record["id"], &record["authors"]), (&run["id"], &run["origin"]["authors"]));
+    record
+}
+
+#[tokio::test]
+async fn authors_are_those_whose_work_is_new() {
+    let (world, forge) = applied_once("vcs { push = true }").await;
+    ok(&world, "vcs sync");
+
+    forge.push_as("Elsewhere", &[("other/more.tf", "# More.")]);
+    forge.push_as("Quinn", &[("app/main.tf", &sized(2))]);
+    forge.push_as("Dev", &[("app/typo.tf", "# Fixed.")]);
+    ok(&world, "vcs sync");
+    let pushed = apply(&world).await;
+    assert_eq!([&pushed["authors"], &pushed["notes"]], [&json!(["Dev", "Quinn"]), &json!([])]);
+
+    assert_eq!(piped(&world, "stranger", "variable set size 5 -w app", "").0, 0);
+    world.queue_as("owner", "app", NewRun::default()).await;
+    let edited = apply(&world).await;
+    assert_eq!([&edited["authors"], &edited["notes"]], [&json!(["stranger"]), &json!([])]);
+    assert_eq!([&edited["approvers"], &edited["uncounted_confirmers"]], [&json!(["owner"]), &json!([])]);
+}
+
+#[tokio::test]
+async fn record_of_an_unwatched_source_says_that_authors_may_be_missing() {
+    let (world, forge) = applied_once("").await;
+
+    forge.push_as("Quinn", &[("app/main.tf", &sized(2))]);
+    let commit = forge.push_as("Dev", &[("app/typo.tf", "# Fixed.")]);
+    world.change_config(|config| config.replace("ref = \"main\"", &format!("ref = {commit:?}"))).await;
+    world.queue_as("owner", "app", NewRun::default()).await;
+    let pushed = apply(&world).await;
+    assert_eq!(pushed["authors"], json!(["Dev"]));
+    assert!(
+        pushed["notes"].to_string().contains("other authors, because its repository is not watched"),
+        "{pushed}"
+    );
+
+    assert_eq!(piped(&world, "stranger", "variable set size 5 -w app", "").0, 0);
+    world.queue_as("owner", "app", NewRun::default()).await;
+    let edited = apply(&world).await;
+    assert_eq!([&edited["authors"], &edited["notes"]], [&json!(["stranger"]), &json!([])]);
+}
+
+#[tokio::test]
+async fn author_who_confirms_is_no_approver() {
+    let (world, _forge) = applied_once("").await;
+    world.change_config(|config| config + "approval \"two\" { workspaces = [\"app\"] }").await;
+    assert_eq!(piped(&world, "stranger", "variable set size 5 -w app", "").0, 0);
+    let run = world
+        .reaches(&world.queue_as("stranger", "app", NewRun::default()).await, "Needs Confirmation")
+        .await;
+    let owner = Visitor::sign_in(&world, "owner").await;
+
+    assert_eq!(piped(&world, "stranger", &format!("run confirm {}", run.id), "").0, 0);
+
+    let shown = ok(&world, "run show app");
+    assert!(shown.contains("Not counted stranger") && !shown.contains("Approvers"), "{shown}");
+    let page = owner.get(&format!("/app/acme/workspaces/app/runs/{}", run.id)).await.1;
+    assert!(page.contains("id=\"uncounted\">stranger<") && !page.contains("id=\"approvers\""), "{page}");
+
+    ok(&world, &format!("run confirm {} --follow", run.id));
+
+    let record = &json_of(&world, "run list --applied")["applies"][0];
+    assert_eq!(
+        [&record["approvers"], &record["uncounted_confirmers"]],
+        [&json!(["owner"]), &json!(["stranger"])]
+    );
+    let table = ok(&world, "run list --applied");
+    assert!(table.contains("approvers     owner\n  not counted   stranger\n"), "{table}");
+    assert!(ok(&world, "run list --applied --csv").contains(",stranger,stranger,owner,stranger,"));
+    assert!(owner.get("/app/acme/runs/applied").await.1.contains("not counted:</span> stranger"));
 }

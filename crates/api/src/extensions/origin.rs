@@ -38,10 +38,10 @@ fn document(run: &Run, fetched: Option<&Commit>, upstream: Option<&str>, engine:
     let undone = run.options.undoes.as_ref().map(|undone| undone.run);
     let earlier = run.options.follows.as_deref().map(Predecessor::run).or(undone);
     let approvals = run.approvals();
-    let counted = approvals.authors.iter().flat_map(|authors| &authors.all).flat_map(|one| &one.users);
-    let mut authors = distinct(counted);
+    let mut authors = distinct(run.authors());
+    let is_recorded = approvals.authors.is_some() || approvals.credited.is_some();
     // Neither puts the work of its commit's author into effect.
-    if authors.is_empty() && run.options.undoes.is_none() && run.options.state_edit.is_none() {
+    if !is_recorded && run.options.undoes.is_none() && run.options.state_edit.is_none() {
         let proposer = pinned.and_then(|commit| Some(&commit.pull_request()?.author));
         authors = distinct(proposer.or_else(|| fetched?.author.as_ref()));
     }
@@ -54,6 +54,7 @@ fn document(run: &Run, fetched: Option<&Commit>, upstream: Option<&str>, engine:
         authors,
         is_auto_applied: run.is_auto_applied(),
         approvers: run.approvers(),
+        uncounted_confirmers: run.uncounted_confirmers(),
         reviewers: approvals.reviews.all.iter().map(reviewer).collect(),
         overridden_by: distinct(approvals.overridden.values().chain(approvals.overridden_rules.values())),
         engine: engine.to_owned(),

@@ -61,7 +61,11 @@ fn text(applies: &[Applied], paint: Paint) -> String {
 fn details(one: &Applied) -> String {
     let pull_requests =
         one.pull_requests.iter().map(|one| ("pull request", format!("#{} {}", one.number, one.title)));
-    let people = [("authors", one.authors.join(", ")), ("approvers", one.approval())];
+    let people = [
+        ("authors", one.authors.join(", ")),
+        ("approvers", one.approval()),
+        ("not counted", one.uncounted_confirmers.join(", ")),
+    ];
     let all = std::iter::once(("message", one.message.clone()))
         .chain(pull_requests)
         .chain(people)

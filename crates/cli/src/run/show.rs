@@ -142,6 +142,7 @@ impl RunReport {
             ("Authors", authors.unwrap_or(&origin.authors).join(", ")),
             ("Approvals", details.approvals.as_ref().map(RunApprovals::progress).unwrap_or_default()),
             ("Approvers", origin.approval()),
+            ("Not counted", origin.uncounted_confirmers.join(", ")),
             ("Reviewers", origin.reviews()),
             ("Follows", origin.follows.clone().unwrap_or_default()),
             (

@@ -12,7 +12,7 @@ use store::{PageRequest, Run, RunFilter, VariableEdit};
 
 use super::contributors;
 use crate::context::Context;
-use crate::repositories::{Error, Repository};
+use crate::repositories::{Error, Repository, Watch};
 
 const MAX_COMMITS: usize = 30;
 /// How many triggers and replacements are followed back.
@@ -20,6 +20,10 @@ const MAX_CAUSES: usize = 50;
 /// How many earlier runs are searched for triggers.
 const MAX_EARLIER: u32 = 50;
 const TIME_LIMIT: Duration = Duration::from_secs(60);
+
+pub(super) const LOOKUP_FAILED: &str = "the lookup of its authors failed; see the daemon's log";
+pub(super) const NO_CONFIGURATION: &str = "its configuration is not recorded";
+pub(super) const OF_DIRECTORY: &str = "its code is a directory, which does not record who edits it";
 
 /// A run's code.
 #[derive(Clone, Copy)]
@@ -45,7 +49,7 @@ pub(super) async fn of(context: &Context, run: &Run, code: Code<'_>) -> Contribu
         tokio::time::timeout(TIME_LIMIT, lookup).await.unwrap_or(Err(Error::Other("timed out".to_owned())));
     if let Err(error) = result {
         tracing::warn!(%error, "cannot identify the authors, so the plan needs one more approval; trying again");
-        found.all.insert(0, Authors::unknown("the lookup of its authors failed; see the daemon's log"));
+        found.all.insert(0, Authors::unknown(LOOKUP_FAILED));
         found.is_provisional = true;
     }
     // The newest contribution explains an unknown author.
@@ -64,6 +68,7 @@ async fn add_all(
     add_own(context, run, code, &mut found.all).await?;
     add_causes(context, run, found).await?;
     add_editors(context, run, &mut found.all).await?;
+    add_dormant_values(context, run, &mut found.all).await?;
     let filter = RunFilter { workspace: Some(run.workspace), ..RunFilter::default() };
     let newest = context.store.newest_runs(&filter, PageRequest::first(MAX_EARLIER)).await?.items;
     let earlier = newest.iter().filter(|other| other.seq < run.seq && !other.facts.plan_only);
@@ -79,7 +84,7 @@ async fn add_all(
 
 /// Adds those who have changed the workspace's variables, or its project's sets, since their values were last applied. A plan
 /// without changes needs no approval, so it does not count.
-async fn add_editors(context: &Context, run: &Run, all: &mut Vec<Authors>) -> Result<(), Error> {
+pub(super) async fn add_editors(context: &Context, run: &Run, all: &mut Vec<Authors>) -> Result<(), Error> {
     let owners =
         [run.workspace.to_string(), context.store.workspace(run.workspace).await?.project.to_string()];
     let edits = context.store.tracked_of::<VariableEdit>(Some(&owners)).await?;
@@ -98,6 +103,22 @@ async fn add_editors(context: &Context, run: &Run, all: &mut Vec<Authors>) -> Re
     let since = applied.iter().find(had_all).map(|other| other.created_at);
     let recent = edits.iter().filter(|(_, edit)| since.is_none_or(|since| edit.at >= since));
     all.extend(recent.map(|(_, edit)| Authors::user(&edit.by)));
+    Ok(())
+}
+
+/// A team's value that was ignored has not been approved by the applies since, and its author is not recorded.
+async fn add_dormant_values(context: &Context, run: &Run, all: &mut Vec<Authors>) -> Result<(), Error> {
+    let values = if let Some(basis) = run.basis() {
+        basis.team_values.clone()
+    } else {
+        let Some(settings) = context.settings.of_run(run).await? else { return Ok(()) };
+        context.settings.team_values_of(run, &settings).await?
+    };
+    let shifts = context.store.baseline(run.workspace).await?.team_shifts(&values);
+    let added = shifts.iter().find(|(_, shift)| shift.adds_value());
+    all.extend(
+        added.map(|(name, shift)| Authors::unknown(format!("the team's value for {}", shift.of(name)))),
+    );
     Ok(())
 }
 
@@ -133,7 +154,7 @@ async fn add_own(context: &Context, run: &Run, code: Code<'_>, all: &mut Vec<Aut
             .filter(|name| *name != DAEMON)
             .map(|name| Authors::user(name)),
     );
-    all.extend(configuration.is_none().then(|| Authors::unknown("its configuration is not recorded")));
+    all.extend(configuration.is_none().then(|| Authors::unknown(NO_CONFIGURATION)));
     if run.facts.destroy && add_deletion(context, run, all).await? {
         return Ok(());
     }
@@ -141,7 +162,7 @@ async fn add_own(context: &Context, run: &Run, code: Code<'_>, all: &mut Vec<Aut
         configuration.as_ref().and_then(|version| version.commit.as_ref()).map(|commit| commit.sha.as_str());
     let is_of_directory = configuration.is_some() && uploader.is_none() && fetched.is_none();
     if is_of_directory && run.options.commit.is_none() {
-        all.push(Authors::unknown("its code is a directory, which does not record who edits it"));
+        all.push(Authors::unknown(OF_DIRECTORY));
         return Ok(());
     }
     match run.pinned_key().or(fetched).filter(|commit| uploader.is_none() && Some(*commit) != code.follows) {
@@ -165,11 +186,7 @@ async fn add_commits(
         all.push(Authors::unknown(contributors::NO_FORGE));
         return Ok(());
     };
-    // An excluded path starts no run, but its changes are applied all the same.
-    let root = watch
-        .root
-        .clone()
-        .map(|root| change_impact::Root { patterns: root.patterns.without_exclusions(), ..root });
+    let root = applied_root(watch);
     let (mut commits, is_cut_off) = repository.commits_affecting(root.as_ref(), since, commit).await?;
     // The modules that a new root calls were there before it.
     if let Some(root) = root.filter(|_| since.is_none())
@@ -186,6 +203,12 @@ async fn add_commits(
         is_rewritten.then(|| Authors::unknown("the branch was rewritten since the last successful run")),
     );
     add_authors(context, repository, &commits, is_cut_off, all).await
+}
+
+/// An excluded path starts no run, but its changes are applied all the same.
+pub(super) fn applied_root(watch: &Watch) -> Option<change_impact::Root> {
+    let root = watch.root.clone()?;
+    Some(change_impact::Root { patterns: root.patterns.without_exclusions(), ..root })
 }
 
 /// Adds the commits that deleted the run's root. Returns `false` unless it was deleted.

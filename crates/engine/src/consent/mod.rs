@@ -5,6 +5,7 @@ mod authors;
 pub(crate) mod auto_apply;
 pub(crate) mod confirm;
 pub(crate) mod contributors;
+mod credits;
 mod decide;
 mod effect;
 pub(crate) mod follow;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use lifecycle::access::DAEMON;
-use lifecycle::approvals::Approvals;
+use lifecycle::approvals::{Approvals, Contributions};
 use lifecycle::id::ConfigurationVersionId;
 use lifecycle::{Stage, State};
 use store::{
@@ -13,7 +13,7 @@ use store::{
 
 use super::authors::{self, Code};
 use super::plan_match::{Differs, has_plan};
-use super::reviews;
+use super::{credits, reviews};
 use crate::context::Context;
 use crate::readiness::controls::rules_of;
 
@@ -30,15 +30,21 @@ pub(crate) async fn approvals_of(
 ) -> Result<(Approvals, Option<Object<Comment>>), store::Error> {
     let mut approvals = Approvals::default();
     let is_covered = rules_of(&context.authorizer(), workspace).next().is_some();
+    let can_be_applied = !run.facts.plan_only && (plan.has_changes || run.facts.allow_empty_apply);
+    if let Some(basis) = plan.basis.as_deref().filter(|_| can_be_applied) {
+        if is_covered {
+            let code = Code { configuration, follows: basis.follows.as_deref() };
+            approvals.authors = Some(authors::of(context, run, code).await);
+        }
+        if !approvals.authors.as_ref().is_some_and(Contributions::is_complete) {
+            approvals.credited = Box::pin(credits::of(context, run, configuration, basis)).await;
+        }
+    }
     let Some(json) =
         plan.plan_json.filter(|_| !run.facts.plan_only && (is_covered || run.facts.cause.is_automatic()))
     else {
         return Ok((approvals, None));
     };
-    if is_covered && (plan.has_changes || run.facts.allow_empty_apply) {
-        let follows = plan.basis.as_ref().and_then(|basis| basis.follows.as_deref());
-        approvals.authors = Some(authors::of(context, run, Code { configuration, follows }).await);
-    }
     let before = runs_before(context, run).await?;
     if plan.has_changes {
         approvals.reviews = reviews::of(context, run, workspace, plan).await?;

@@ -98,6 +98,12 @@ pub trait Git: Send + Sync {
         from: Option<&str>,
         to: &str,
     ) -> Result<Vec<git_mirror::LoggedCommit>, git_mirror::Error>;
+    /// See [`Mirror::work_between`].
+    async fn work_between(
+        &self,
+        from: Option<&str>,
+        to: &str,
+    ) -> Result<Vec<git_mirror::Work>, git_mirror::Error>;
     /// See [`Mirror::tree`].
     async fn tree(
         &self,
@@ -199,6 +205,14 @@ impl Git for Mirror {
         to: &str,
     ) -> Result<Vec<git_mirror::LoggedCommit>, git_mirror::Error> {
         Self::log(self, from, to).await
+    }
+
+    async fn work_between(
+        &self,
+        from: Option<&str>,
+        to: &str,
+    ) -> Result<Vec<git_mirror::Work>, git_mirror::Error> {
+        Self::work_between(self, from, to).await
     }
 
     async fn tree(

@@ -107,14 +107,25 @@ impl Repository {
     ) -> Result<(Vec<git_mirror::LoggedCommit>, bool), git_mirror::Error> {
         let mut log = self.live.mirror.log(since, commit).await?;
         let is_cut_off = log.len() == git_mirror::MAX_LOGGED;
-        if let Some(root) = root {
-            let tree = self.live.mirror.tree(commit, None).await?;
-            let triggers = self.triggers(root, commit, &tree).await?;
-            log.retain(|one| {
-                triggers.affected_by(&change_impact::Changes::new(one.paths.clone(), &tree, [root])).is_some()
-            });
-        }
+        self.retain_affecting(&mut log, |one| &one.paths, root, commit).await?;
         Ok((log, is_cut_off))
+    }
+
+    /// Keeps those of `all` whose paths affect the root as it is at `commit`.
+    pub(crate) async fn retain_affecting<T>(
+        &self,
+        all: &mut Vec<T>,
+        paths: fn(&T) -> &BTreeSet<String>,
+        root: Option<&Root>,
+        commit: &str,
+    ) -> Result<(), git_mirror::Error> {
+        let Some(root) = root.filter(|_| !all.is_empty()) else { return Ok(()) };
+        let tree = self.live.mirror.tree(commit, None).await?;
+        let triggers = self.triggers(root, commit, &tree).await?;
+        all.retain(|one| {
+            triggers.affected_by(&change_impact::Changes::new(paths(one).clone(), &tree, [root])).is_some()
+        });
+        Ok(())
     }
 
     /// A root's trigger paths at a commit, whose `tree` this is. Only a root that needs them has its variable files read.

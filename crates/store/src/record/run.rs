@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use jiff::{SignedDuration, Timestamp};
-use lifecycle::approvals::Approvals;
+use lifecycle::approvals::{Approvals, Contributions};
 use lifecycle::baseline::Basis;
 use lifecycle::doubts::Code;
 use lifecycle::flag::Planned;
@@ -136,11 +136,28 @@ impl Run {
         self.plan.as_ref().map_or(&NONE, |plan| &plan.approvals)
     }
 
-    /// Everyone who has confirmed its plan, or whose review counted for its apply.
+    /// Those whose work its plan puts into effect, as far as the plan has recorded them.
+    pub fn authors(&self) -> BTreeSet<&String> {
+        let approvals = self.approvals();
+        let counted = approvals.authors.iter().flat_map(|authors| &authors.all);
+        let is_complete = approvals.authors.as_ref().is_some_and(Contributions::is_complete);
+        counted.chain(approvals.credited.iter().filter(|_| !is_complete)).flat_map(|one| &one.users).collect()
+    }
+
+    /// Those whose confirmation or review counts for a rule. If none applies, everyone who has confirmed its plan.
     pub fn approvers(&self) -> Vec<String> {
         let approvals = self.approvals();
-        let confirmers = approvals.confirmations.iter().map(|one| &one.by).chain(&self.confirmed_by);
-        BTreeSet::from_iter(confirmers.chain(&approvals.reviews.counted)).into_iter().cloned().collect()
+        let counted = approvals.confirmations.iter().filter(|one| !one.is_uncounted()).map(|one| &one.by);
+        let unrecorded = self.confirmed_by.iter().filter(|by| !approvals.is_confirmed_by(by));
+        let all = counted.chain(unrecorded).chain(&approvals.reviews.counted);
+        BTreeSet::from_iter(all).into_iter().cloned().collect()
+    }
+
+    /// Those who have confirmed its plan, but are not among its [approvers](Self::approvers).
+    pub fn uncounted_confirmers(&self) -> Vec<String> {
+        let approvers = self.approvers();
+        let confirmers = self.approvals().confirmations.iter().map(|one| &one.by);
+        confirmers.filter(|by| !approvers.contains(by)).cloned().collect()
     }
 
     /// Whether its apply started without a confirmation.

@@ -102,6 +102,7 @@ pub(crate) async fn relabel(db: &mut Db, name: &str, removed_at: Timestamp) -> R
     };
     permit_rewrites(db, true).await?;
     relabel_runs(db, name, &label).await?;
+    relabel_applies(db, name, &label).await?;
     for (table, column) in NAME_COLUMNS {
         let update = Statement::new(format!("UPDATE {table} SET {column} = $2 WHERE {column} = $1"));
         update.bind(name).bind(&label).execute(db).await?;
@@ -146,6 +147,28 @@ async fn relabel_runs(db: &mut Db, name: &str, label: &str) -> Result<(), Error>
     // Readers cache a run's documents by its version.
     let update = query("UPDATE runs SET version = version + 1 WHERE created_by = $1 OR confirmed_by = $1");
     update.bind(name).execute(db).await.map(drop)
+}
+
+async fn relabel_applies(db: &mut Db, name: &str, label: &str) -> Result<(), Error> {
+    let mut after = String::new();
+    loop {
+        let select = query(
+            r"SELECT id, data FROM applies WHERE id > $1 AND data LIKE $2 ESCAPE '\' ORDER BY id LIMIT 500",
+        );
+        let rows: Vec<(String, String)> =
+            select.bind(&after).bind(format!("%{}%", literal(name))).all(db).await?;
+        let Some((last, _)) = rows.last() else { return Ok(()) };
+        after.clone_from(last);
+        for (id, data) in rows {
+            let Ok(mut applied) = serde_json::from_str(&data) else { continue };
+            crate::evidence::relabel(&mut applied, name, label);
+            query("UPDATE applies SET data = $2 WHERE id = $1")
+                .bind(id)
+                .bind(json(&applied)?)
+                .execute(db)
+                .await?;
+        }
+    }
 }
 
 async fn relabel_objects<D: ObjectData>(

@@ -242,6 +242,9 @@ async fn change(
     let is_launch = transition::launches_apply(from, happened.event);
     let (mut run, rule) = transition::after(run, &happened, permit)?;
     controls::decide(tx, &mut run, &happened.update.approvals, &happened.update.notes).await?;
+    if let Some(plan) = run.plan.as_mut().filter(|_| is_launch) {
+        plan.approvals.settle(&happened.controls.requirements);
+    }
     if is_progress && let Some(reason) = sql::workspaces::by_id(tx.sql(), run.workspace).await?.hold_reason()
     {
         return Err(RecordError::Held(reason.to_owned()));

@@ -88,6 +88,11 @@ pub(crate) async fn records_outlive_their_runs_and_workspace(store: Store) {
     let pushed = (AppliedKind::StatePush, AppliedResult::Applied, "cy", String::new());
     let ended = [AppliedResult::Canceled, AppliedResult::Failed, AppliedResult::Applied].map(by_grace);
     assert_eq!((&found[0], &found[1..]), (&pushed, &ended[..]));
+    // Like those of an earlier release, these plans have not recorded their authors.
+    assert!(
+        before[1].authors.is_empty() && before[1].notes[0].contains("may have other authors"),
+        "{before:?}"
+    );
 }
 
 pub(crate) async fn pages_cover_the_period_of_the_applies_once(store: Store) {

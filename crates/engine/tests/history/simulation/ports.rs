@@ -154,6 +154,19 @@ impl Git for Shared {
         Ok(log)
     }
 
+    async fn work_between(
+        &self,
+        from: Option<&str>,
+        to: &str,
+    ) -> Result<Vec<git_mirror::Work>, git_mirror::Error> {
+        let work = |one: git_mirror::LoggedCommit| git_mirror::Work {
+            kind: git_mirror::WorkKind::Added,
+            authors: vec!["Dev".to_owned()],
+            paths: one.paths,
+        };
+        Ok(self.log(from, to).await?.into_iter().map(work).collect())
+    }
+
     /// No configuration refers to another directory.
     async fn tree(
         &self,
