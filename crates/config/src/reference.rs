@@ -69,7 +69,13 @@ const SECTIONS: &[Section] = &[
         server_prefix: None,
         sample: "",
     },
-    Section { title: "team", intro: "", schema: &schema::TEAM, server_prefix: None, sample: "" },
+    Section {
+        title: "team",
+        intro: "",
+        schema: &schema::TEAM,
+        server_prefix: None,
+        sample: "team \"t\" {\n@\n}",
+    },
     Section {
         title: "agent_pool",
         intro: "A pool of [agents](../guides/agents.md).",

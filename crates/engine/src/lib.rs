@@ -44,7 +44,6 @@ mod logs;
 mod measure;
 mod notifications;
 mod people;
-mod project_moves;
 mod readiness;
 mod refusal;
 mod reload;

@@ -12,6 +12,8 @@ use serde_json::Value;
 
 use crate::support::{Forge, Setup, World, binary, http, token};
 
+const TRIGGERED: &str = "\"Triggered by the apply of ";
+
 /// The version that made the archives' plans, because no other can apply them. It is installed unless `PATH` has it.
 static TERRAFORM: LazyLock<PathBuf> = LazyLock::new(|| {
     let script = r#"if terraform version -json | grep -qF "\"$1\""; then command -v terraform; else "$0" terraform install "$1"; fi"#;
@@ -63,7 +65,12 @@ impl Kept {
         let forge = Forge::serve(world.path(), serde_json::from_str(&read("pulls.json")).unwrap());
         // Format 2 showed the value of a sensitive run variable, which the upgrade must erase.
         let answers = read("answers.json").replace(r#""\"password-of-a-run\"""#, "null");
-        let answers = serde_json::from_str(&answers).unwrap();
+        // The message of a triggered run loses the name of the upstream workspace, which its readers may not see.
+        let answers = answers.split(TRIGGERED).enumerate().map(|(index, part)| match part.split_once('"') {
+            Some((message, rest)) if index > 0 => format!("{}\"{rest}", message.split(' ').next().unwrap()),
+            _ => part.to_owned(),
+        });
+        let answers = serde_json::from_str(&Vec::from_iter(answers).join(TRIGGERED)).unwrap();
         Self { world, answers, forge }
     }
 

@@ -354,7 +354,6 @@ async fn audited_operations_fail_without_audit_entry() {
 fn assert_names_its_object(sentence: &wire::AuditSentence) {
     let entry = &sentence.line.entry;
     let text = sentence.text();
-    println!("{}: {text}", entry.action);
     assert!(!text.contains("(unknown)"), "{}: {text}", entry.action);
     // The bodies of some fixtures have a workspace that their route ignores.
     let is_related = entry.attributes.iter().any(|name| name == "workspace");

@@ -130,9 +130,11 @@ async fn api_workspaces_cannot_leave_the_controls_of_their_project() {
 #[tokio::test]
 async fn handover_disables_the_former_teams_notifications() {
     let blocks = |project: &str| {
-        format!("project \"a\" {{}}\nproject \"b\" {{}}\nworkspace \"ledger\" {{ project = \"{project}\" }}")
+        format!(
+            "project \"old\" {{}}\nproject \"new\" {{}}\nworkspace \"ledger\" {{ project = \"{project}\" }}"
+        )
     };
-    let seeding = Seeding::begin().await.with(&blocks("a"));
+    let seeding = Seeding::begin().await.with(&blocks("old"));
     let store = seeding.store.clone();
     let server = seeding.start().await;
     let data = store::Notification {
@@ -147,7 +149,7 @@ async fn handover_disables_the_former_teams_notifications() {
     let hook = store::Object::new(organization, ledger, Some("chat".into()), data, jiff::Timestamp::now());
     let id = store.create(hook).await.unwrap().id;
 
-    server.reload(&blocks("b")).await;
+    server.reload(&blocks("new")).await;
 
     assert!(!store.object::<store::Notification>(id).await.unwrap().data.enabled);
 }

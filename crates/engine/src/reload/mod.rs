@@ -2,6 +2,7 @@
 
 pub(crate) mod binding;
 pub(crate) mod control_changes;
+mod project_moves;
 mod source_changes;
 
 use std::collections::HashSet;

@@ -74,6 +74,7 @@ impl Site {
         self.server.engine.reload(Arc::new(config)).await.is_ok()
     }
 
+    #[expect(clippy::disallowed_methods, reason = "the test stands in for the watcher")]
     async fn push(&self, roots: impl IntoIterator<Item = Discovered>) {
         let changed = roots.into_iter().map(|one| ("prod".to_owned(), one)).collect();
         let port = WatcherPort::new(&self.server.engine);

@@ -394,6 +394,7 @@ impl Drop for Server {
 
 impl Server {
     /// Stops the engine, and starts another on the same store, without a watcher.
+    #[expect(clippy::disallowed_methods, reason = "the test stands in for the watcher")]
     pub async fn restart(&mut self, config: Config) {
         engine::WatcherPort::new(&self.engine).root().stop_and_wait(None, None).await.unwrap();
         (self.engine, self.router) =

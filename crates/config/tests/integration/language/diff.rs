@@ -96,7 +96,8 @@ fn diff_detects_subtle_changes() {
 /// The settings that differ between stored checksums and a configuration.
 fn changes_since(stored: &Checksums, text: &str, key: Option<&str>) -> Vec<String> {
     let config = valid(text);
-    let changes = stored.changes(&Checksums::of(&config, key), &config).unwrap();
+    let changes =
+        stored.changes(&Checksums::of(&config, key), &config).unwrap_or_else(|error| panic!("{error}"));
     changes.into_iter().flat_map(|block| block.settings).map(|setting| setting.name).collect()
 }
 
