@@ -21,7 +21,8 @@ pub(crate) async fn run(
             if output.json {
                 output.document(&SnakeCase(&freeze), false)?;
             } else {
-                let (name, workspaces) = (&freeze.name, terminal::line(&freeze.selection()));
+                let name = &freeze.name;
+                let workspaces = terminal::line(&freeze.selection());
                 output.print(&format!("{name}: no apply starts in {workspaces} {}\n", freeze.times()))?;
                 output.note(&format!("end it with: signalbox freeze end {name}"));
             }

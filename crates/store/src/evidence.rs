@@ -10,7 +10,7 @@ use lifecycle::flag::Flag;
 use lifecycle::reviews::{Reading, Review};
 use lifecycle::{Consent, Rule, State};
 
-use crate::record::{Comment, ConfigurationVersion, JournalEntry, NoteKind, Run, StateVersion};
+use crate::record::{Comment, ConfigurationVersion, JournalEntry, NoteKind, PushConsent, Run, StateVersion};
 use crate::transition::is_confirmation;
 
 /// A run whose apply was launched, with the records that belong to it.
@@ -217,7 +217,13 @@ pub(crate) fn pull_requests(run: &Run) -> Vec<MergedPullRequest> {
     all
 }
 
-pub(crate) fn of_push(state: &StateVersion, workspace: &str, notes: Vec<String>) -> Applied {
+pub(crate) fn of_push(
+    state: &StateVersion,
+    workspace: &str,
+    consent: Option<&PushConsent>,
+    notes: Vec<String>,
+) -> Applied {
+    let author = consent.map_or(&state.created_by, |consent| &consent.author);
     Applied {
         id: state.id.to_string(),
         workspace: workspace.to_owned(),
@@ -226,8 +232,9 @@ pub(crate) fn of_push(state: &StateVersion, workspace: &str, notes: Vec<String>)
         started_at: state.created_at,
         ended_at: Some(state.created_at),
         message: format!("State with serial {}", state.meta.serial),
-        started_by: state.created_by.clone(),
-        authors: vec![state.created_by.clone()],
+        started_by: author.clone(),
+        authors: vec![author.clone()],
+        approvers: consent.map(|consent| consent.approvers.clone()).unwrap_or_default(),
         notes,
         ..Applied::default()
     }

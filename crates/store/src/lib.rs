@@ -106,7 +106,7 @@ pub use record::{
     VariableEdit, VariableSet, VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waived, Waiver,
     Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask, change_id,
 };
-pub use record::{AppliesFilter, AppliesPage};
+pub use record::{AppliesFilter, AppliesPage, PushConsent};
 pub use record::{
     AuditCursor, AuditEntry, AuditEvent, AuditResource, ConfigNames, InvalidAuditCursor, Module,
     ModuleVersion, Resources, WorkspaceName,

@@ -36,7 +36,8 @@ pub(crate) enum LostComments {
 impl LostComments {
     /// Searches, if that is due. It waits until the open pull requests have been listed, which saves a request for each.
     pub(crate) async fn search(&mut self, of: &PullRequests<'_>, has_listed: bool) -> Result<(), Error> {
-        let (store, key) = (of.context.store(), &of.repository.key);
+        let store = of.context.store();
+        let key = &of.repository.key;
         if matches!(self, Self::Unknown) {
             let last = store.tracked::<Search>(key).await?.pop();
             let restored = store.tracked::<Restored>(Restored::OWNER).await?.pop();
@@ -90,7 +91,9 @@ const fn will_last(error: &forge_client::Error) -> bool {
 
 /// Records this installation's comments as outdated, because the forge may have a later text than the database knows.
 async fn adopt_since(of: &PullRequests<'_>, since: Timestamp) -> Result<(), Error> {
-    let (store, key, pages) = (of.context.store(), &of.repository.key, of.pages());
+    let store = of.context.store();
+    let key = &of.repository.key;
+    let pages = of.pages();
     of.link.check_reach().await?;
     let account = of.forge.own_account().await?;
     let listed = of.forge.comments_since(since).await?;

@@ -99,7 +99,8 @@ pub(crate) async fn post_comment(
 
 /// Writes a reply, unless an earlier attempt has arrived.
 pub(crate) async fn post_reply(of: &PullRequests<'_>, reply: &Reply) -> Result<(), Error> {
-    let (store, key) = (of.context.store(), &of.repository.key);
+    let store = of.context.store();
+    let key = &of.repository.key;
     let Reply { number, marker, heading, text: Some(text), .. } = reply else { return Ok(()) };
     if of.forge.find_comment(*number, marker).await?.is_none() {
         of.forge.create_comment(*number, &format!("{marker}\n{heading}\n\n{text}")).await?;

@@ -245,3 +245,18 @@ async fn author_who_confirms_is_no_approver() {
     assert!(ok(&world, "run list --applied --csv").contains(",stranger,stranger,owner,stranger,"));
     assert!(owner.get("/app/acme/runs/applied").await.1.contains("not counted:</span> stranger"));
 }
+
+#[tokio::test]
+async fn record_of_a_push_under_a_rule_has_its_author_and_approver() {
+    let (world, _forge) = applied_once("").await;
+    world.change_config(|config| config + "approval \"two\" { workspaces = [\"app\"] }").await;
+    let mut state: Value = serde_json::from_str(&ok(&world, "state pull app")).unwrap();
+    state["serial"] = json!(99);
+
+    assert_ne!(piped(&world, "stranger", "state push app -", &state.to_string()).0, 0);
+    assert_eq!(piped(&world, "owner", "state push app -", &state.to_string()).0, 0);
+
+    let record = &json_of(&world, "run list --applied")["applies"][0];
+    assert_eq!(record["kind"], "state-push");
+    assert_eq!([&record["authors"], &record["approvers"]], [&json!(["stranger"]), &json!(["owner"])]);
+}

@@ -40,3 +40,12 @@ pub struct AppliesPage {
     /// The cursor of the next page, if there is one.
     pub next: Option<String>,
 }
+
+/// The users with whose consent a state is pushed under an approval rule.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PushConsent {
+    /// Who pushed it first.
+    pub author: String,
+    /// Those whose repetitions of the push counted.
+    pub approvers: Vec<String>,
+}

@@ -51,7 +51,7 @@ pub use self::vcs::{
 };
 pub use agent::{Agent, AgentDescription, JobRecord, JobUpdate};
 pub use agent_pool::AgentPool;
-pub use applies::{AppliesFilter, AppliesPage};
+pub use applies::{AppliesFilter, AppliesPage, PushConsent};
 pub use audit::{
     AuditCursor, AuditEntry, AuditEvent, AuditResource, ConfigNames, InvalidAuditCursor, WorkspaceName,
 };

@@ -13,7 +13,7 @@ use crate::Error;
 use crate::db::{Bind as _, Db, Row, Statement, query};
 use crate::evidence::{self, Launched};
 use crate::record::{
-    AppliesFilter, AppliesPage, Comment, Object, ObjectData as _, Run, StateVersion, Visibility,
+    AppliesFilter, AppliesPage, Comment, Object, ObjectData as _, PushConsent, Run, StateVersion, Visibility,
 };
 
 /// How many runs or states of an earlier release are recorded together.
@@ -115,12 +115,13 @@ pub(crate) async fn record_end(db: &mut Db, run: &Run) -> Result<(), Error> {
 pub(crate) async fn record_pushes(
     db: &mut Db,
     states: &[StateVersion],
+    consent: Option<&PushConsent>,
     note: Option<&str>,
 ) -> Result<(), Error> {
     let places = places(db, states.iter().map(|state| state.workspace).collect()).await?;
     let all = states.iter().filter_map(|state| {
         let (organization, name) = places.get(&state.workspace.to_string())?;
-        Some((organization, evidence::of_push(state, name, Vec::from_iter(note.map(str::to_owned)))))
+        Some((organization, evidence::of_push(state, name, consent, Vec::from_iter(note.map(str::to_owned)))))
     });
     insert(db, Vec::from_iter(all)).await
 }
@@ -145,7 +146,7 @@ pub(crate) async fn record_earlier(db: &mut Db, now: Timestamp) -> Result<(), Er
     for batch in all_states.chunks(BATCH) {
         let select = query("SELECT * FROM state_versions WHERE seq BETWEEN $1 AND $2 AND run IS NULL");
         let rows = select.bind(batch[0]).bind(batch[batch.len() - 1]).fetch_all(db).await?;
-        record_pushes(db, &readable(&rows, states::read), note).await?;
+        record_pushes(db, &readable(&rows, states::read), None, note).await?;
     }
     if has_lost_runs || has_lost_states {
         let why = format!(

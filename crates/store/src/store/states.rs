@@ -10,7 +10,7 @@ use review::Json;
 
 use super::{Change, Records, Store};
 use crate::consent_inputs::Lapses;
-use crate::record::{Lock, NewStateVersion, Page, PageRequest, StateUpload, StateVersion};
+use crate::record::{Lock, NewStateVersion, Page, PageRequest, PushConsent, StateUpload, StateVersion};
 use crate::succession::{
     Succession, announced_succession, applied_succession, forced_succession, succession,
 };
@@ -66,10 +66,13 @@ impl Store {
         &self,
         new: NewStateVersion,
         force: bool,
+        consent: Option<PushConsent>,
     ) -> Result<StateVersion, PushStateError> {
         let preserved = self.preserved_by(&new, force).await?;
-        self.write(Lapses::Nowhere, move |tx| Box::pin(async move { push(tx, &new, force, preserved).await }))
-            .await
+        self.write(Lapses::Nowhere, move |tx| {
+            Box::pin(async move { push(tx, &new, force, preserved, consent).await })
+        })
+        .await
     }
 
     /// Compares `new` with the current state. The resources of a forced state are not compared.
@@ -128,13 +131,14 @@ impl Store {
     pub async fn finish_state_upload(
         &self,
         mut new: NewStateVersion,
+        consent: Option<PushConsent>,
     ) -> Result<StateVersion, PushStateError> {
         let preserved = self.preserved_by(&new, false).await?;
         self.write(Lapses::Nowhere, move |tx| {
             Box::pin(async move {
                 let upload = sql::state_uploads::by_id(tx.sql(), new.id).await?;
                 new.json = upload.json;
-                let mut version = push(tx, &new, upload.force, preserved).await?;
+                let mut version = push(tx, &new, upload.force, preserved, consent).await?;
                 if version.id != new.id {
                     // The content is unchanged, but the client will look up the new ID.
                     sql::states::insert(tx.sql(), &new).await?;
@@ -198,6 +202,7 @@ async fn push(
     new: &NewStateVersion,
     force: bool,
     preserved: Preserved,
+    consent: Option<PushConsent>,
 ) -> Result<StateVersion, PushStateError> {
     check_push_lock(tx, new.workspace, &new.created_by).await?;
     let before = sql::states::current(tx.sql(), new.workspace).await?.map(|state| state.id);
@@ -206,7 +211,7 @@ async fn push(
         return Ok(version);
     }
     let note = force.then_some("It was forced, as a rollback is.");
-    sql::applies::record_pushes(tx.sql(), std::slice::from_ref(&version), note).await?;
+    sql::applies::record_pushes(tx.sql(), std::slice::from_ref(&version), consent.as_ref(), note).await?;
     let mut baseline = sql::baselines::of(tx.sql(), new.workspace).await?;
     // A forced state, such as a rollback, can have the same addresses for objects that were since replaced.
     let kind = if force || before != preserved.resources { Kind::StateReplaced } else { Kind::StatePushed };

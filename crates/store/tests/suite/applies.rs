@@ -53,7 +53,7 @@ async fn push(store: &Store, workspace: &Workspace, second: i64) {
         created_by: "cy".into(),
         json: None,
     };
-    store.push_state_version(new, false).await.unwrap();
+    store.push_state_version(new, false, None).await.unwrap();
 }
 
 pub(crate) async fn records_outlive_their_runs_and_workspace(store: Store) {

@@ -5,7 +5,9 @@ use jiff::{SignedDuration, Timestamp};
 use lifecycle::approvals::{Approvals, Authors, Confirmation, Requirement};
 use lifecycle::id::StateVersionId;
 use serde::{Deserialize, Serialize};
-use store::{AuditEvent, AuditResource, Digest, ExecutionMode, Lock, StateVersion, Tracked, Workspace};
+use store::{
+    AuditEvent, AuditResource, Digest, ExecutionMode, Lock, PushConsent, StateVersion, Tracked, Workspace,
+};
 
 use crate::readiness::controls::{approvers, rules_of};
 use crate::{Engine, Refusal};
@@ -98,8 +100,8 @@ impl Engine {
         caller: Principal<'_>,
         workspace: &Workspace,
         state: Digest,
-    ) -> Result<(), Refusal> {
-        let Some(current) = self.guarded_state(workspace).await? else { return Ok(()) };
+    ) -> Result<Option<PushConsent>, Refusal> {
+        let Some(current) = self.guarded_state(workspace).await? else { return Ok(None) };
         let authorizer = self.authorizer();
         let stored = self.store().tracked::<ProposedState>(workspace.id).await?.pop();
         let is_current = |one: &ProposedState| {
@@ -125,11 +127,14 @@ impl Engine {
             confirmations: proposed.approvers.iter().map(confirmation).collect(),
             ..Approvals::default()
         };
-        let mut tallies = rules_of(&authorizer, workspace).map(|rule| {
+        let tallies = Vec::from_iter(rules_of(&authorizer, workspace).map(|rule| {
             Requirement::new(&rule.name, rule.count, approvers(&authorizer, rule, workspace), &authors)
                 .tally(&approvals)
-        });
-        let Some(unmet) = tallies.find(|tally| !tally.is_met()) else { return Ok(()) };
+        }));
+        let Some(unmet) = tallies.iter().find(|tally| !tally.is_met()) else {
+            proposed.approvers.retain(|user| tallies.iter().any(|tally| tally.approved.contains(user)));
+            return Ok(Some(PushConsent { author: proposed.author, approvers: proposed.approvers }));
+        };
         let event = event("state.propose", caller, workspace);
         store::audited(event, self.context.store.track(vec![proposed.saved(workspace.id)])).await.0?;
         let others = match unmet.remaining.as_slice() {

@@ -96,9 +96,9 @@ impl Engine {
         let at = ErrorPointers { state: "/data/attributes/state", lineage: "/data/attributes/lineage" };
         let serial = self.serial_in(workspace, push.serial, push.force).await?;
         let (meta, blob) = self.store_state_blob(push.state, serial, push.lineage.as_deref(), at).await?;
-        self.require_consent_to_push(caller, &current, blob.digest).await?;
+        let consent = self.require_consent_to_push(caller, &current, blob.digest).await?;
         let new = self.new_version(StateVersionId::generate(), workspace, caller, meta, blob);
-        self.context.store.push_state_version(new, push.force).await.map_err(refused)
+        self.context.store.push_state_version(new, push.force, consent).await.map_err(refused)
     }
 
     /// Creates a pending state version, which [`finish_state`](Self::finish_state) completes.
@@ -147,9 +147,9 @@ impl Engine {
         let at = ErrorPointers { state: "", lineage: "" };
         let serial = self.serial_in(upload.workspace, upload.serial, upload.force).await?;
         let (meta, blob) = self.store_state_blob(state, serial, upload.lineage.as_deref(), at).await?;
-        self.require_consent_to_push(user, &current, blob.digest).await?;
+        let consent = self.require_consent_to_push(user, &current, blob.digest).await?;
         let new = self.new_version(upload.id, upload.workspace, user, meta, blob);
-        self.context.store.finish_state_upload(new).await.map_err(refused)
+        self.context.store.finish_state_upload(new, consent).await.map_err(refused)
     }
 
     /// Stores the JSON representation of a pending or finalized state version.
