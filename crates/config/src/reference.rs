@@ -74,7 +74,7 @@ const SECTIONS: &[Section] = &[
         intro: "",
         schema: &schema::TEAM,
         server_prefix: None,
-        sample: "team \"t\" {\n@\n}",
+        sample: "team \"t\" {\nmembers = []\n@\n}",
     },
     Section {
         title: "agent_pool",

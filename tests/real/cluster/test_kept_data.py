@@ -1,6 +1,7 @@
 """The PostgreSQL dump of each data format opens whole. tests/kept/README.md describes the archives."""
 
 import json
+import re
 import subprocess
 from pathlib import Path
 
@@ -27,7 +28,9 @@ def test_dump_is_whole_and_its_plans_continue(daemon, postgres, forge, number):
     with (KEPT / f"format-{number}-postgres.tar.gz").open("rb") as archive:
         unpack = ("sh", KEPT / "unpack.sh", ENGINES["terraform-1.11"])
         subprocess.run(unpack, stdin=archive, cwd=daemon.directory, check=True)
-    answers = json.loads((daemon.directory / "answers.json").read_text())
+    # The message of a triggered run loses the name of the upstream workspace, which its readers may not see.
+    text = (daemon.directory / "answers.json").read_text()
+    answers = json.loads(re.sub(r"(Triggered by the apply of run-\w+) in [\w-]+", r"\1", text))
     url = daemon.server["database_url"] = postgres.database()
     execute(postgres.BIN / "psql", "-v", "ON_ERROR_STOP=1", "-f", daemon.directory / "dump.sql", url)
     bare = daemon.directory / "forge/acme/infra.git"
