@@ -28,7 +28,8 @@ async fn overrides(scene: &str) {
     assert_eq!((event.actor.as_deref(), event.comment.as_deref()), (Some("owner"), Some("hotfix")));
     assert!(events.iter().all(|event| event.action != "commented"), "{events:#?}");
     let audit = ok(world, "audit --json");
-    assert!(audit.contains(&format!(r#""codes":["{code}"],"reason":"hotfix""#)), "{audit}");
+    let entry = audit.lines().find(|line| line.contains(&format!(r#""codes":["{code}"]"#)));
+    assert!(entry.is_some_and(|entry| entry.contains(r#""reason":"hotfix""#)), "{audit}");
     fails(world, "owner", &command, 1, "has nothing to override");
 }
 
