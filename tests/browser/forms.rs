@@ -151,7 +151,7 @@ async fn variable_forms_work_only_with_permission() {
     browser.clicks("#scopes button").await;
     browser.shows("#scopes", "No workspaces yet").await;
     opens(&browser, "edit", "Edit variable set").await;
-    deletes(&browser, "main", "None yet").await;
+    deletes(&browser, "main", "None that you may read").await;
 
     browser.clicks(".who button").await;
     browser.types("#token", &crate::support::token("reader")).await;
