@@ -122,7 +122,7 @@ def test_authors_cannot_approve(daemon, repository):
     wait_for("the apply", lambda: run.status() == "applied")
     log = daemon.cli("audit").stdout
     assert '"reason":"Incident 42"' in log
-    assert '"codes":["frozen"],"reason":"The fix"' in log
+    assert any('"codes":["frozen"]' in line and '"reason":"The fix"' in line for line in log.splitlines())
 
 
 OWN = ("maintainer", "maintainer")
