@@ -169,9 +169,11 @@ async fn check(world: &World, operation: &Operation, caller: Caller) -> (Exchang
         changed.retain(|row| !is_failed_delivery(operation, status, row));
         assert!(changed.is_empty(), "{name}: refused, and it changed {changed:#?}");
     }
-    // Later cases are not affected by an additional resource, an audit entry, or a key that a read has generated.
+    // Later cases are not affected by an additional resource, an audit entry, or a key that a read has generated. But a new run
+    // goes on by itself.
     let is_one_more = status == StatusCode::CREATED
-        && !["/runs", "-versions"].iter().any(|end| operation.path.ends_with(end));
+        && !operation.path.ends_with("-versions")
+        && !after.difference(&before).iter().any(|row| row.starts_with("runs:"));
     let is_changed = after.difference(&untouched).iter().any(|row| !row.starts_with("audit_log:"));
     (
         exchange,
