@@ -107,7 +107,8 @@ def test_the_guide(daemon, forge, moto, backend):
         run_of(daemon, root, commit).ends("No Changes")
     assert s3.get_bucket_versioning(Bucket="acme-logs")["Status"] == "Enabled"
 
-    undo = daemon.cli("change", "undo", str(number), "--only", "storage", status=None)
+    split = daemon.cli("change", "undo", str(number), status=1).stderr.split()[-1]
+    undo = daemon.cli("change", "undo", split, "--only", "storage", status=None)
     assert "importing resources that existed before" in undo.stdout + undo.stderr
 
 
