@@ -16,6 +16,7 @@ from urllib.parse import parse_qs, urlencode, urlsplit
 import pytest
 
 from harness.gitea import PASSWORD
+from harness.manual import run_elsewhere
 from harness.pages import page
 from harness.people import Token, works
 from harness.util import TIMEOUT_SECONDS, hcl_attributes
@@ -218,7 +219,8 @@ def test_refusals_name_their_cause_and_an_owner_unlinks_a_user(daemon, provider)
         return browser.open(url) == 200 and browser.url == url
 
     name = "new@example.com"
-    unlink = ("api", "/api/signalbox/v1/users/actions/unlink", "-f", f"name={name}")
+    (example,) = run_elsewhere("operations/authentication.md")
+    unlink = example.replace("ada@example.com", name).split()[1:]
     oidc = {"issuer": provider.issuer, "client_id": "signalbox", "client_secret": SECRET}
     configure(daemon, ["ops"], create_users=True, trust_email=True, **oidc)
     assert "email_verified: false" in sign_in("old", verified=False).page
