@@ -52,7 +52,7 @@ impl Mirror {
         let options = ["log", "-z", "-c", "--cherry-pick", "--name-only", "--no-renames", FORMAT];
         let limit = format!("--max-count={MAX_LOGGED}");
         let mut all: Vec<Work> = Vec::new();
-        for field in self.text(&[&options[..], &[&limit, &range, "--"]].concat()).await?.split('\0') {
+        for field in self.answer(&[&options[..], &[&limit, &range, "--"]].concat()).await?.split('\0') {
             let path = field.strip_prefix('\n').unwrap_or(field);
             if let Some(header) = path.strip_prefix('/') {
                 all.push(Work::of_header(header));

@@ -65,6 +65,7 @@ impl Mirror {
         let format = "--format=%(refname) %(objecttype) %(objectname) %(*objecttype) %(*objectname)";
         let listed =
             self.text(&["for-each-ref", "--sort=version:refname", "--sort=creatordate", format]).await?;
+        self.answers.keep_while(&listed);
         let mut refs = Refs { default_branch: default_branch?, ..Refs::default() };
         for line in listed.lines() {
             if let [name, "commit", commit, ..] | [name, "tag", _, "commit", commit] =

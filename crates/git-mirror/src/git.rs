@@ -12,6 +12,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::Command;
 use tokio::sync::Mutex;
 
+use crate::answers::Answers;
 use crate::cache::Cache;
 use crate::module_files::Unpublishable;
 
@@ -83,6 +84,7 @@ pub struct Mirror {
     pub(crate) writing: Mutex<()>,
     /// Held while a commit is parsed, so that concurrent callers share the result.
     pub(crate) cache: Mutex<Cache>,
+    pub(crate) answers: Answers,
 }
 
 impl Mirror {
@@ -94,6 +96,7 @@ impl Mirror {
             is_damaged: AtomicBool::new(false),
             writing: Mutex::default(),
             cache: Mutex::default(),
+            answers: Answers::default(),
         }
     }
 

@@ -29,7 +29,7 @@ impl Mirror {
         let options = ["log", "-z", "-m", "--first-parent", "--name-only", "--no-renames", "--format=/%H %s"];
         let limit = format!("--max-count={MAX_LOGGED}");
         let mut commits: Vec<LoggedCommit> = Vec::new();
-        for field in self.text(&[&options[..], &[&limit, &range, "--"]].concat()).await?.split('\0') {
+        for field in self.answer(&[&options[..], &[&limit, &range, "--"]].concat()).await?.split('\0') {
             let path = field.strip_prefix('\n').unwrap_or(field);
             match (path.strip_prefix('/').and_then(|header| header.split_once(' ')), commits.last_mut()) {
                 (Some((sha, subject)), _) => commits.push(LoggedCommit {
@@ -79,7 +79,7 @@ impl Mirror {
     /// The paths that differ between two commits. A renamed file has both of its paths.
     pub async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, Error> {
         let listed = self
-            .text(&[
+            .answer(&[
                 "diff-tree",
                 "-r",
                 "-z",
@@ -112,13 +112,13 @@ impl Mirror {
 
     /// The newest common ancestor, if git finds one.
     pub async fn merge_base(&self, one: &str, other: &str) -> Option<String> {
-        self.text(&["merge-base", one, other]).await.ok()
+        self.answer(&["merge-base", one, other]).await.ok().map(|base| base.to_string())
     }
 
     /// How many commits `to` has that `from` lacks.
     pub async fn distance(&self, from: &str, to: &str) -> Result<u64, Error> {
         Ok(self
-            .text(&["rev-list", "--count", &format!("{from}..{to}"), "--"])
+            .answer(&["rev-list", "--count", &format!("{from}..{to}"), "--"])
             .await?
             .parse()
             .unwrap_or_default())
@@ -126,7 +126,7 @@ impl Mirror {
 
     /// Returns the newest 10,000 commits in `from..to`.
     pub async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, Error> {
-        let listed = self.text(&["rev-list", "--max-count=10000", &format!("{from}..{to}"), "--"]).await?;
+        let listed = self.answer(&["rev-list", "--max-count=10000", &format!("{from}..{to}"), "--"]).await?;
         Ok(listed.lines().map(str::to_owned).collect())
     }
 }

@@ -6,6 +6,7 @@
 //! - No hook or filter runs. Nothing is checked out, except conflicting files with Git older than 2.38.
 //! - Every Git process has time and output limits, and is killed with its children when its future is dropped.
 
+mod answers;
 mod authorship;
 mod cache;
 mod edits;

@@ -232,3 +232,34 @@ async fn work_has_the_authors_of_merged_branches_and_omits_rebased_commits() {
     let all = mirror.work_between(None, &tip).await.unwrap();
     assert!(all.len() == 5 && all.iter().all(|one| one.kind != git_mirror::WorkKind::Removed), "{all:?}");
 }
+
+#[tokio::test]
+async fn equal_questions_about_commits_start_one_process_until_a_ref_moves() {
+    let directory = tempfile::tempdir().unwrap();
+    sh(
+        directory.path(),
+        r#"git init -q -b main work; git -C work commit -q --allow-empty -m First; git -C work branch first
+        git -C work commit -q --allow-empty -m Second
+        mkdir bin; printf '#!/bin/sh\necho "$*" >> %s/calls\nexec %s "$@"\n' "$PWD" "$(command -v git)" > bin/git; chmod +x bin/git"#,
+    );
+    let (_, access) = mirror_of(directory.path(), &directory.path().join("work").display().to_string());
+    let search_path = format!("{}/bin:{}", directory.path().display(), std::env::var("PATH").unwrap());
+    let mirror = Mirror::new(directory.path().join("mirror.git"), search_path);
+    let calls = || sh(directory.path(), "grep -c merge-base calls");
+
+    let tips = mirror.fetch(&access, false).await.unwrap().branches;
+    let base = || mirror.merge_base(&tips["first"], &tips["main"]);
+    let expected = Some(tips["first"].clone());
+    assert_eq!(tokio::join!(base(), base()), (expected.clone(), expected.clone()));
+    mirror.fetch(&access, false).await.unwrap();
+    assert_eq!(base().await, expected);
+    assert_eq!(calls(), "1");
+
+    let third =
+        sh(directory.path(), "git -C work commit -q --allow-empty -m Third; git -C work rev-parse main");
+    assert_eq!(mirror.merge_base(&tips["first"], &third).await, None);
+    mirror.fetch(&access, false).await.unwrap();
+    assert_eq!(mirror.merge_base(&tips["first"], &third).await, expected);
+    assert_eq!(base().await, expected);
+    assert_eq!(calls(), "4");
+}
