@@ -1,6 +1,6 @@
 //! A run's use of checkouts.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::ffi::OsString;
 use std::fs::{self, DirBuilder, File};
 use std::io;
@@ -18,7 +18,7 @@ use crate::moves::{move_in, move_out};
 use crate::part::{Part, fingerprint};
 use crate::pool::{Pool, PoolName};
 use crate::revision::{Revision, groups};
-use crate::scan::{is_intact, is_supported, open_directory, scan};
+use crate::scan::{Changes, is_intact, is_supported, open_directory, scan};
 use crate::state::{Replaced, State, write_complete, write_parked};
 
 const STATE: &str = "state";
@@ -100,16 +100,41 @@ impl Lease {
             State::Complete(_) | State::Untracked => return Ok(None),
             State::Parked(replaced) => return Ok(Some(replaced)),
         };
-        let (changes, name) = (scan(&self.work, &entries)?, self.pool_name()?);
+        let changes = scan(&self.work, &entries)?;
+        write_parked(&self.state(), &changes.replaced)?;
+        self.put(pool, entries, &changes, &BTreeSet::new())?;
+        Ok(Some(changes.replaced))
+    }
+
+    /// Like [`Self::park`], but faster, for a run that has ended. The directory cannot be filled afterwards, and after a failure
+    /// it may have lost the run's changes.
+    pub fn give_back(&self, pool: &Pool) -> Result<(), Error> {
+        if !self.has_state()? {
+            return Ok(());
+        }
+        let _lock = self.lock()?;
+        let Some(entries) = self.entries()?.filter(|_| is_supported(&self.work)) else { return Ok(()) };
+        let changes = scan(&self.work, &entries)?;
+        files::remove(&self.state()).at(&self.home)?;
+        self.put(pool, entries, &changes, &changes.above)
+    }
+
+    /// Moves the untouched entries to a new idle checkout. See [`move_out`].
+    fn put(
+        &self,
+        pool: &Pool,
+        entries: Entries,
+        changes: &Changes,
+        whole: &BTreeSet<PathBuf>,
+    ) -> Result<(), Error> {
+        let name = self.pool_name()?;
         let spare = self.home.join(SPARE);
         files::remove_tree(&spare).at(&spare)?;
         let tree = create_directory(&spare.join(TREE))?;
-        write_parked(&self.state(), &changes.replaced)?;
-        let entries = move_out(&self.work, &tree, entries, &changes)?;
+        let entries = move_out(&self.work, &tree, entries, changes, whole)?;
         let _ = fs::rename(self.objects(), spare.join(OBJECTS));
         write_complete(&spare.join(STATE), &entries)?;
-        pool.put(&name, &spare)?;
-        Ok(Some(changes.replaced))
+        pool.put(&name, &spare)
     }
 
     /// Starts anew with a working directory that holds only a run's changes, as if it had been parked here.

@@ -2,39 +2,50 @@
 //!
 //! Both work through open directories. If a canceled run's directory is released meanwhile, the next run's is not affected.
 
+use std::collections::BTreeSet;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{AtFlags, Mode};
 
-use crate::entry::{DIRECTORY_MODE, Entries, Entry, Node, Stamp, is_below};
+use crate::entry::{DIRECTORY_MODE, Entries, Entry, Node, Stamp, is_below, split};
 use crate::error::{At as _, Error};
 use crate::scan::{Changes, is_open_directory, status};
 use crate::state::Replaced;
 
 /// Moves everything that a run has not touched into the empty directory `checkout`, and returns its index. Touched directories
 /// are created anew, so that their modes and attributes stay behind.
+///
+/// Those in `whole` are instead moved in one piece, and the changes below them are moved back. That saves a rename for each of
+/// their entries, but a crash in between loses the changes.
 pub(crate) fn move_out(
     work: &OwnedFd,
     checkout: &OwnedFd,
     entries: Entries,
-    Changes { replaced, touched }: &Changes,
+    Changes { replaced, touched, .. }: &Changes,
+    whole: &BTreeSet<PathBuf>,
 ) -> Result<Entries, Error> {
     let mut moved: Vec<(PathBuf, Entry)> = Vec::with_capacity(entries.0.len());
     let mut subtree: Option<(PathBuf, bool)> = None;
     for (path, mut entry) in entries.0 {
-        let is_moved = match subtree.as_ref().filter(|(top, _)| is_below(&path, top)) {
-            Some((_, is_moved)) => *is_moved,
-            None if touched.contains(&path) => create_directory(checkout, &path).map(|()| true)?,
-            None => {
-                let is_moved = !replaced.0.contains(&path);
-                if is_moved {
-                    entry.stamp = rename(work, checkout, &path)?;
-                }
-                subtree = Some((path.clone(), is_moved));
-                is_moved
-            }
-        };
+        if let Some((_, is_moved)) = subtree.as_ref().filter(|(top, _)| is_below(&path, top)) {
+            moved.extend(is_moved.then_some((path, entry)));
+            continue;
+        }
+        let is_moved = !replaced.0.contains(&path);
+        let is_touched = touched.contains(&path);
+        let stays = !is_moved || is_touched && !whole.contains(&path);
+        let is_in_checkout = whole.contains(split(&path).0);
+        match (stays, is_in_checkout) {
+            (true, true) => drop(rename(checkout, work, &path)?),
+            (false, false) => entry.stamp = rename(work, checkout, &path)?,
+            (true, false) | (false, true) => {}
+        }
+        if is_touched {
+            create_directory(if stays { checkout } else { work }, &path)?;
+        } else {
+            subtree = Some((path.clone(), is_moved));
+        }
         moved.extend(is_moved.then_some((path, entry)));
     }
     let mut moved = Entries(moved);

@@ -12,7 +12,8 @@ use serde::{Deserialize, Serialize};
 use crate::entry::checksum;
 use crate::error::{At as _, Error};
 
-const MAX_PER_NAME: usize = 8;
+/// As many as a wide push uses with the default slots.
+const MAX_PER_NAME: usize = 12;
 const MAX_IN_TOTAL: usize = 24;
 const MAX_IDLE: Duration = Duration::from_secs(24 * 60 * 60);
 const MAX_IDLE_TEMPORARY: Duration = Duration::from_secs(60);

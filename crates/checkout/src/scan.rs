@@ -31,6 +31,8 @@ pub(crate) struct Changes {
     pub(crate) replaced: Replaced,
     /// The directories that have changed themselves, or have a change somewhere below them.
     pub(crate) touched: BTreeSet<PathBuf>,
+    /// Those of them that have not changed themselves.
+    pub(crate) above: BTreeSet<PathBuf>,
 }
 
 /// Whether changes in this directory can be detected.
@@ -79,6 +81,7 @@ pub(crate) fn scan(root: &OwnedFd, entries: &Entries) -> Result<Changes, Error> 
         if !is_intact {
             let untouched = parents.iter().rev().map(|(directory, _)| *directory);
             let untouched = Vec::from_iter(untouched.take_while(|it| !changes.touched.contains(*it)));
+            changes.above.extend(untouched.iter().filter(|it| **it != path).map(|it| it.to_path_buf()));
             changes.touched.extend(untouched.into_iter().map(Path::to_owned));
         }
     }
@@ -95,6 +98,6 @@ pub(crate) fn is_intact(root: &OwnedFd, entries: &Entries) -> Result<bool, Error
             return Ok(false);
         }
     }
-    let Changes { replaced, touched } = scan(root, entries)?;
+    let Changes { replaced, touched, .. } = scan(root, entries)?;
     Ok(replaced.0.is_empty() && touched.is_empty())
 }

@@ -109,7 +109,7 @@ impl RunDir {
         done = done.and(self.release_workdir());
         if !self.is_workdir_retained() {
             // This only saves the next run a copy.
-            let _ = self.park(&self.work());
+            let _ = self.give_back();
         }
         let leftovers = self.leftovers().unwrap_or_else(|error| {
             done = std::mem::replace(&mut done, Ok(())).and(Err(error));

@@ -106,6 +106,14 @@ impl RunDir {
         Ok(Some((lease.pool_name()?, replaced)))
     }
 
+    /// Returns what a finished run has not touched to the pool. Blocks.
+    fn give_back(&self) -> Result<(), checkout::Error> {
+        let pool = pool(&self.data_dir);
+        Lease::open(self.lease(), &self.work())?.give_back(&pool)?;
+        pool.trim(SystemTime::now());
+        Ok(())
+    }
+
     /// Lists the parts of a large configuration. Absent for any other.
     pub fn revision(&self) -> PathBuf {
         self.root.join("revision.json")

@@ -79,6 +79,10 @@ impl Machine {
         Lease::open(run.home.clone(), &run.work).unwrap().park(&self.pool).unwrap().unwrap();
     }
 
+    fn give_back(&self, run: &Run) {
+        Lease::open(run.home.clone(), &run.work).unwrap().give_back(&self.pool).unwrap();
+    }
+
     /// Returns the number of parts that it read.
     fn fill(&self, run: &Run) -> Result<usize, checkout::Error> {
         let lease = Lease::open(run.home.clone(), &run.work).unwrap();
@@ -213,10 +217,11 @@ proptest! {
 
             written.iter().for_each(|edit| edit.apply(&run.work));
             let before = snapshot(&run.work);
-            if matches!(then, Then::IsKilled) {
-                continue;
+            match then {
+                Then::IsKilled => continue,
+                Then::Finishes => machine.give_back(&run),
+                _ => machine.park(&run),
             }
-            machine.park(&run);
             prop_assert!(found(&run.work).len() < 100);
             match &then {
                 Then::Finishes | Then::IsKilled => continue,
@@ -276,6 +281,25 @@ fn small_commit_writes_one_file_and_one_part() {
     machine.park(&second);
     assert_eq!(machine.fill(&first).unwrap(), 1);
     assert_eq!(fs::read_to_string(first.work.join("many/0/2.txt")).unwrap(), "2");
+}
+
+#[test]
+fn finished_run_hands_on_the_directories_above_its_changes_whole() {
+    let mut machine = Machine::new();
+    let first = machine.fetch();
+    let directories = ["many", "many/1", "a", "a/a"];
+    let before = directories.map(|path| inode(&first, path).0);
+    fs::write(first.work.join("many/0/terraform.tfstate"), "secret").unwrap();
+    fs::write(first.work.join("a/a/b"), "secret").unwrap();
+    machine.give_back(&first);
+    machine.give_back(&first);
+    let left = ["a", "a/a", "a/a/b", "many", "many/0", "many/0/terraform.tfstate"];
+    assert_eq!(Vec::from_iter(found(&first.work).into_keys()), left.map(PathBuf::from));
+    assert_eq!(machine.idle().len(), 1);
+
+    let second = machine.fetch();
+    assert_eq!(found(&second.work), machine.fresh());
+    assert_eq!(directories.map(|path| inode(&second, path).0), before);
 }
 
 #[test]
