@@ -10,13 +10,14 @@ mod sink;
 mod states;
 mod sweep;
 
+use std::collections::HashSet;
 use std::fs::{DirBuilder, File};
 use std::io::{self, Read};
 use std::ops::Deref;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, RwLock};
+use std::sync::{Arc, Mutex, RwLock};
 
 use async_util::blocking;
 use encryption::Keyring;
@@ -54,6 +55,8 @@ pub struct BlobStore {
     blobs: Blobs,
     /// Held shared to publish a blob, and exclusively to delete one.
     publishing: Arc<RwLock<()>>,
+    /// The directories in `dir` whose own entries this process has synced.
+    durable_shards: Arc<Mutex<HashSet<PathBuf>>>,
 }
 
 impl Deref for BlobStore {
@@ -237,7 +240,11 @@ impl Blobs {
 
 impl BlobStore {
     pub(crate) fn new(dir: PathBuf, keys: Keyring, bucket: Option<Bucket>) -> Self {
-        Self { blobs: Blobs { dir: dir.into(), keys, bucket }, publishing: Arc::default() }
+        Self {
+            blobs: Blobs { dir: dir.into(), keys, bucket },
+            publishing: Arc::default(),
+            durable_shards: Arc::default(),
+        }
     }
 
     /// Returns a read-only view.

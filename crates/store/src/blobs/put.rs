@@ -100,9 +100,11 @@ impl BlobStore {
 
     fn try_publish(&self, file: &Path, path: &Path, digest: Digest) -> Result<(), PublishError> {
         let shard = path.parent().unwrap_or(&self.dir);
+        let durable_shards = || self.durable_shards.lock().unwrap_or_else(PoisonError::into_inner);
         match DirBuilder::new().mode(0o700).create(shard) {
+            Ok(()) => drop(durable_shards().remove(shard)),
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error.into()),
-            _ => {}
+            Err(_) => {}
         }
         let _no_sweep = self.publishing.read().unwrap_or_else(PoisonError::into_inner);
         // Unlike a rename, a link never replaces an existing file.
@@ -119,12 +121,15 @@ impl BlobStore {
             }
             done => done?,
         }
-        // Sync the file and both directories, even for an existing blob, whose writer may have crashed before syncing.
-        // Syncing after the link lets one journal commit cover all three. A crash in between leaves only an
+        // Sync the file and its directory, even for an existing blob, whose writer may have crashed before syncing.
+        // Syncing after the link lets one journal commit cover them all. A crash in between leaves only an
         // unacknowledged blob, which the next write of that content replaces.
         File::open(path)?.sync_all()?;
         sync_directory(shard)?;
-        sync_directory(&self.dir)?;
+        if !durable_shards().contains(shard) {
+            sync_directory(&self.dir)?;
+            durable_shards().insert(shard.to_owned());
+        }
         // Upload even an existing object, to restart the sweep's grace period.
         self.bucket.iter().try_for_each(|bucket| self.upload(bucket, path)).map_err(PublishError::Store)
     }
