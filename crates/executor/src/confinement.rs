@@ -29,6 +29,9 @@ pub struct Confinement {
     /// Requires mounts (see [`can_mount`](crate::can_mount)); without them the step fails.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub relocated: Option<Relocation>,
+    /// Whether the launcher has found that [mounting works](crate::can_mount). The executor then starts no process to find out.
+    #[serde(default)]
+    pub is_known_to_mount: bool,
 }
 
 /// Shows one directory in place of another.

@@ -83,4 +83,6 @@ pub use local::LocalExecutor;
 pub use observation::{BoxFuture, Delivery, Executor, Launched, Lost, Observation, Running};
 pub use result::{ExecutionResult, Outcome, Salvaged, SalvagedFile, StepEnd, StepResult};
 pub use run::{STABLE_LOG, can_mount, confine, run, space_left, spawn_confined};
-pub use spec::{DEFAULT_TIME_LIMIT_GRACE, FORMAT, FileDigest, OnFailure, Reserve, Spec, Stdout, Step};
+pub use spec::{
+    DEFAULT_TIME_LIMIT_GRACE, FORMAT, FileDigest, OnFailure, Reserve, Spec, Stdout, Step, Wrapper,
+};

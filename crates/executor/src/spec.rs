@@ -76,6 +76,9 @@ pub struct Step {
     /// The arguments, excluding the program name.
     #[serde(default)]
     pub arguments: Vec<String>,
+    /// A program that may start this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wrapper: Option<Wrapper>,
     /// Overrides the spec's `working_dir`. Must be absolute and exist when the step starts.
     #[serde(default)]
     pub working_dir: Option<PathBuf>,
@@ -149,6 +152,17 @@ pub struct Step {
     /// If set, the step runs only after another one has failed. It must be [`optional`](Self::optional).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_failure: Option<OnFailure>,
+}
+
+/// A command that receives a step's program and arguments after its own.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Wrapper {
+    /// The step starts without the wrapper unless this path exists when its turn comes.
+    pub needs: PathBuf,
+    /// Like [`Step::program`].
+    pub program: PathBuf,
+    /// The first arguments.
+    pub arguments: Vec<String>,
 }
 
 /// The failure that starts a step.
@@ -283,6 +297,7 @@ impl Step {
             name: name.into(),
             program: program.into(),
             arguments: Vec::new(),
+            wrapper: None,
             working_dir: None,
             environment: None,
             extra_environment: None,

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use serde_json::json;
+use cli_config::Environment;
 
 use crate::lock_file::Selection;
 
@@ -16,11 +16,15 @@ pub fn show_environment_file(packages_dir: &Path) -> PathBuf {
     packages_dir.join("show-environment.json")
 }
 
-pub(crate) fn write(packages_dir: &Path, selections: &[Selection]) -> io::Result<()> {
+pub(crate) fn write(
+    packages_dir: &Path,
+    selections: &[Selection],
+    mut variables: Environment,
+) -> io::Result<()> {
     let config = packages_dir.join("show.tfrc");
     let overrides =
         selections.iter().filter_map(|one| Some((one.address.to_string(), one.package.as_deref()?)));
     fs::write(&config, cli_config::with_dev_overrides(overrides))?;
-    let environment = json!({ "TF_CLI_CONFIG_FILE": config.display().to_string() });
-    fs::write(show_environment_file(packages_dir), environment.to_string())
+    variables.insert("TF_CLI_CONFIG_FILE".to_owned(), config.display().to_string());
+    fs::write(show_environment_file(packages_dir), serde_json::to_vec(&variables)?)
 }

@@ -9,7 +9,7 @@ use crate::error::{Bypass, Error};
 use crate::installer::Installer;
 use crate::request::{InstallRequest, Shortcuts};
 use crate::shortcuts::{self, Verdict};
-use crate::{fast_init, fast_show, needless_init, requirements, schemas, self_test};
+use crate::{fast_init, fast_show, needless_init, plain_sockets, requirements, schemas, self_test};
 
 /// Runs [`install`] for the JSON [`InstallRequest`] in a file, logging to standard output.
 pub fn run_install(request: &Path) -> ExitCode {
@@ -34,6 +34,7 @@ pub fn install(request: &InstallRequest, log: &(dyn Fn(&str) + Sync)) -> Result<
     for stale in [
         fast_init::init_environment_file(&request.packages_dir),
         fast_show::show_environment_file(&request.packages_dir),
+        plain_sockets::plain_sockets_file(&request.packages_dir),
         needless_init::needless_init_marker(&request.packages_dir),
         schemas::schemas_directory(&request.packages_dir),
     ] {

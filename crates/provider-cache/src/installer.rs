@@ -17,7 +17,7 @@ use crate::requirements::Requirements;
 use crate::sandbox::Sandbox;
 use crate::shortcuts::{Shortcut, Verdict};
 use crate::source::{Offer, Source, Sources};
-use crate::{fast_init, fast_show, schemas, workdir};
+use crate::{fast_init, fast_show, plain_sockets, schemas, workdir};
 
 const PARALLEL_INSTALLS: usize = 6;
 
@@ -80,9 +80,13 @@ impl<'r> Installer<'r> {
         if self.may_use(Shortcut::FastInit).is_ok() {
             fast_init::write(&self.request.packages_dir, selections)?;
         }
-        // `show` would lose the user's own overrides.
-        if self.may_use(Shortcut::FastShow).is_ok() && !self.sources.has_dev_overrides() {
-            fast_show::write(&self.request.packages_dir, selections)?;
+        // `show` would lose the user's own overrides, and those may be any program.
+        if !self.sources.has_dev_overrides() {
+            let variables = plain_sockets::variables(self.request, &self.requirements);
+            plain_sockets::write(&self.request.packages_dir, &variables)?;
+            if self.may_use(Shortcut::FastShow).is_ok() {
+                fast_show::write(&self.request.packages_dir, selections, variables)?;
+            }
         }
         schemas::write_swap(self.request, swapped.into_iter().flatten().collect())
     }

@@ -30,6 +30,7 @@ mod install;
 mod installer;
 mod lock_file;
 mod needless_init;
+mod plain_sockets;
 mod quiet_init;
 mod request;
 mod requirements;
@@ -47,6 +48,7 @@ pub use fast_init::init_environment_file;
 pub use fast_show::show_environment_file;
 pub use install::{install, run_install};
 pub use needless_init::needless_init_marker;
+pub use plain_sockets::{PLAIN_SOCKETS_VARIABLE, plain_sockets_file};
 pub use quiet_init::{QUIET_INIT, run_quiet_init};
 pub use request::{
     DEFAULT_MAX_CACHE_BYTES, InitOptions, InstallRequest, SelfTest, Shortcuts, relevant_environment,

@@ -44,6 +44,9 @@ pub struct InstallRequest {
     /// The options of `init`.
     #[serde(default)]
     pub init: InitOptions,
+    /// Whether only this run can reach its providers' sockets, and it starts no provider that the configuration does not name.
+    #[serde(default)]
+    pub has_private_sockets: bool,
 }
 
 /// The options of `init` that change which providers it installs.

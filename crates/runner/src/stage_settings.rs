@@ -60,6 +60,9 @@ pub struct StageSettings {
     /// Other workspaces' files, as the stage starts.
     #[serde(skip)]
     pub(crate) private_paths: Vec<PathBuf>,
+    /// Whether no other run can reach a socket that this stage creates.
+    #[serde(skip)]
+    pub(crate) has_private_sockets: bool,
 }
 
 /// The paths that the operator has named for a run.
@@ -123,6 +126,7 @@ impl StageSettings {
             protected_variables: BTreeSet::new(),
             given: Given::default(),
             private_paths: Vec::new(),
+            has_private_sockets: false,
         }
     }
 

@@ -36,6 +36,7 @@ type Version = (u64, i64, i64);
 
 /// Spawns the step's program. Errors are user-facing messages.
 pub(crate) fn start(spec: &Spec, claim: &Claim, log: &Log, step: &Step) -> Result<Started, String> {
+    let step = &wrapped(spec, step.clone());
     let working_dir = step.working_dir.as_deref().unwrap_or(&spec.working_dir);
     if !working_dir.is_dir() {
         return Err(format!(
@@ -102,6 +103,15 @@ pub(crate) fn start(spec: &Spec, claim: &Claim, log: &Log, step: &Step) -> Resul
     // Dropping the handle neither kills nor reaps the child.
     let child = spawned.map_err(|why| cannot(format!("{} {why}", program.display())))?;
     Ok(Started { pid: child.id(), output, before })
+}
+
+/// Puts the step's wrapper before its program, if that is needed.
+fn wrapped(spec: &Spec, mut step: Step) -> Step {
+    if let Some(wrapper) = step.wrapper.take().filter(|wrapper| spec.resolve(&wrapper.needs).exists()) {
+        let inner = std::mem::replace(&mut step.program, wrapper.program);
+        step.arguments.splice(..0, wrapper.arguments.into_iter().chain([inner.display().to_string()]));
+    }
+    step
 }
 
 /// Unlinks output from an earlier attempt whose claim was lost in a power failure. The files may have been hard-linked

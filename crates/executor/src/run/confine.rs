@@ -72,7 +72,7 @@ pub fn spawn(
     prepare: impl Fn(&mut Command) -> io::Result<()> + Sync,
 ) -> io::Result<Child> {
     let privileged = may_mount()?;
-    if !privileged && user_namespace_works()? {
+    if !privileged && (confinement.is_known_to_mount || user_namespace_works()?) {
         let mut command = Command::new(THIS_PROGRAM);
         command.arg(CONFINE).arg(serde_json::to_string(confinement)?).arg(program);
         prepare(&mut command)?;
@@ -228,8 +228,10 @@ fn resolved(confinement: &Confinement) -> Confinement {
     let resolve = |paths: &[PathBuf]| {
         paths.iter().map(|path| fs::canonicalize(path).unwrap_or_else(|_| path.clone())).collect()
     };
-    let Confinement { hidden, visible, unreachable, writable, replaced, relocated } = confinement;
+    let Confinement { hidden, visible, unreachable, writable, replaced, relocated, is_known_to_mount } =
+        confinement;
     Confinement {
+        is_known_to_mount: *is_known_to_mount,
         hidden: resolve(hidden),
         visible: resolve(visible),
         unreachable: resolve(unreachable),

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use executor::{
     Confinement, Executor, FileDigest, Launched, Observation, Outcome, SalvagedFile, Stdout, Step, StepEnd,
+    Wrapper,
 };
 
 use crate::support::{Fixture, shell};
@@ -496,4 +497,18 @@ async fn step_is_skipped_if_marker_exists() {
     assert_eq!(result.outcome, Outcome::Succeeded);
     assert!(matches!(result.steps[1].ended, StepEnd::NotStarted { .. }));
     assert_eq!(bench.log(), "ran\nlast\n");
+}
+
+#[tokio::test]
+async fn wrapper_starts_a_step_only_once_its_file_exists() {
+    let bench = Fixture::new();
+    let wrapper = Wrapper {
+        needs: "needed".into(),
+        program: "/usr/bin/env".into(),
+        arguments: vec!["WRAPPED=yes".into()],
+    };
+    let step =
+        |name| Step { wrapper: Some(wrapper.clone()), ..shell(name, "echo ${WRAPPED:-no}; : > needed") };
+    let result = bench.run(&bench.spec([step("first"), step("second")])).await;
+    assert_eq!((result.outcome, bench.log().as_str()), (Outcome::Succeeded, "no\nyes\n"));
 }

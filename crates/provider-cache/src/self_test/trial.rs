@@ -94,6 +94,7 @@ impl<'t> Trial<'t> {
     ) -> Result<Self, Failure> {
         let directory = &test.sandbox.directory;
         let request = InstallRequest {
+            has_private_sockets: false,
             engine,
             working_dir: directory.join("root"),
             cli_config: directory.join("cli.tfrc"),

@@ -142,6 +142,7 @@ impl Fixture {
             ("HTTPS_PROXY", format!("http://{host}")),
         ];
         let request = InstallRequest {
+            has_private_sockets: false,
             engine: engine(),
             cli_config: work.join("run.tfrc"),
             environment: provider_cache::relevant_environment(

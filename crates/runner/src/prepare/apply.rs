@@ -87,9 +87,7 @@ pub(super) async fn apply(
     }
     spec.steps.extend(hooks.at(HookPoint::AfterApply).filter(|_| apply.state_edit.is_none()));
     unit::wrap(runner, &settings, Stage::Apply, &mut spec.steps);
-    if job.schema_cache
-        && (apply.restore.is_some() || provider_cache::schemas_directory(&run_dir.providers()).exists())
-    {
+    if job.schema_cache {
         schemas::wrap(runner, &run_dir, &settings, &mut spec.steps)?;
     }
     connect_exports(runner, &run_dir, &settings, Stage::Apply, &mut spec.steps)?;

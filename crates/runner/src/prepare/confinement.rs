@@ -246,5 +246,6 @@ fn confinement(runner: &Runner, mut visible: Vec<PathBuf>, own: Vec<PathBuf>) ->
     visible.extend(home_in_data_dir(runner));
     let unreachable = SERVICES.into_iter().map(PathBuf::from).collect();
     let writable = own.into_iter().chain(settings.writable_paths.clone()).collect();
-    Some(Confinement { hidden, visible, unreachable, writable, ..Confinement::default() })
+    let is_known_to_mount = runner.can_mount.get() == Some(&true);
+    Some(Confinement { hidden, visible, unreachable, writable, is_known_to_mount, ..Confinement::default() })
 }

@@ -143,7 +143,9 @@ fn terraform_steps(
         ..step
     };
     let commands = Commands { run_dir, stages };
-    let downloads = environment::for_downloads(runner.host(), stages.environment.clone());
+    let mut downloads = environment::for_downloads(runner.host(), stages.environment.clone());
+    // These commands need little memory, and spend a fifth of their time on collecting it.
+    downloads.entry("GOGC".to_owned()).or_insert_with(|| "400".to_owned());
     let hooks = Hooks { runner, run_dir, place, stages };
     let mut steps = Vec::new();
     let mut init = commands.init();

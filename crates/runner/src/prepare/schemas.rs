@@ -27,7 +27,7 @@ pub(super) fn reader(
     })
 }
 
-/// Starts the three commands through the wrapper. Hooks and other commands get the provider itself.
+/// Starts the three commands through the wrapper, if a provider has its schemas in the cache. Hooks and other commands get the provider itself.
 pub(super) fn wrap(
     runner: &Runner,
     run_dir: &RunDir,
@@ -46,11 +46,12 @@ pub(super) fn wrap(
             _ => continue,
         };
         let schemas = provider_cache::schemas_directory(&run_dir.providers());
+        let needs = schemas.clone();
         let wrapper = Wrapper { schemas, temporary: run_dir.temporary(), plan: run_dir.plan(), purpose };
         let wrapper =
             serde_json::to_string(&wrapper).map_err(|error| StageError::Permanent(error.to_string()))?;
-        let program = std::mem::replace(&mut step.program, runner.program().to_owned());
-        step.arguments.splice(..0, [WRAP.to_owned(), wrapper, program.display().to_string()]);
+        let arguments = vec![WRAP.to_owned(), wrapper];
+        step.wrapper = Some(executor::Wrapper { needs, program: runner.program().to_owned(), arguments });
     }
     Ok(())
 }

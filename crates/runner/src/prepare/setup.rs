@@ -120,8 +120,10 @@ async fn add_expiring(
     if stages.has_machine_credentials {
         passed::provide(runner, owner, run_dir, stages)?;
     }
-    let can_write_tmp = !runner.settings().isolation || confinement::can_mount(runner).await;
-    temporary::provide(run_dir, &mut stages.environment, can_write_tmp)
+    let can_mount = confinement::can_mount(runner).await;
+    // Landlock alone does not restrict sockets.
+    stages.has_private_sockets = can_mount && runner.settings().writable_paths.is_empty();
+    temporary::provide(run_dir, &mut stages.environment, can_mount || !runner.settings().isolation)
 }
 
 /// Configures Git to use the workspace's SSH key, unless the workspace sets `GIT_SSH_COMMAND`.
