@@ -173,3 +173,29 @@ fn mirror_url_without_slash_drops_last_segment() {
         run
     });
 }
+
+#[test]
+fn tls_is_turned_off_only_for_private_sockets_of_known_providers() {
+    let fixture = Fixture::new();
+    let required = ("other.tf", "terraform {\nrequired_providers {\nb = { source = \"acme/b\" }\n}\n}\n");
+    let lock_file = format!("provider \"{}/acme/b\" {{\nversion = \"1.0.0\"\n}}\n", registry());
+    let locked = (".terraform.lock.hcl", lock_file.as_str());
+    for (files, has_private_sockets, expected) in [
+        (&[USES_A][..], true, true),
+        (&[USES_A], false, false),
+        (&[USES_A, required], true, false),
+        (&[USES_A, locked], true, false),
+    ] {
+        let mut run = fixture.run(Via::FilesystemMirror, files);
+        run.request.has_private_sockets = has_private_sockets;
+        run.install();
+        assert_eq!(
+            provider_cache::plain_sockets_file(&run.request.packages_dir).exists(),
+            expected,
+            "{files:?}"
+        );
+        let of_show =
+            std::fs::read_to_string(provider_cache::show_environment_file(&run.request.packages_dir));
+        assert_eq!(of_show.unwrap().contains(provider_cache::PLAIN_SOCKETS_VARIABLE), expected, "{files:?}");
+    }
+}
