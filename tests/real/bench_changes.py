@@ -24,6 +24,8 @@ from harness.workflow import monorepo, watch
 
 RESOURCES = 1000
 SLOTS = 4
+# The time of one commit, relative to xargs.
+TARGET = 0.95
 TEMPLATE = 'variable "image" { default = "v1" }\nresource "terraform_data" "app" { input = var.image }\n'
 EDIT = "tag-and-open-database"
 PLAN_BLOBS = ("plan-json", "diff")
@@ -192,9 +194,10 @@ def measure_commit(count: int, rounds: int) -> bool:
     # The first round creates the resources.
     ours, theirs = (median(column) for column in zip(*times[1:], strict=True))
     print(f"One commit, {count} workspaces")
-    report("Signalbox and xargs", f"{ours:.1f} s and {theirs:.1f} s: {ours / theirs:.2f} (target: 1.0)")
+    ratio = ours / theirs
+    report("Signalbox and xargs", f"{ours:.1f} s and {theirs:.1f} s: {ratio:.2f} (target: {TARGET})")
     report("CPU per run outside the engine", f"{median(overheads[1:]):.3f} s")
-    return ours <= theirs
+    return ratio <= TARGET
 
 
 if __name__ == "__main__":

@@ -363,7 +363,7 @@ def measure_change(bench: Bench) -> bool:
     checkout = repository.check_out(site.directory / "checkout")
     bare_elapsed, bare_cpu = run_by_hand(checkout, numbers, options.concurrency)
     versions = len({version for number in numbers for version in module_versions(number)})
-    labels = ("Elapsed time (aim: 0.9)", "CPU time", f"Module downloads (aim: {versions})")
+    labels = ("Elapsed time (target: 1.0)", "CPU time", f"Module downloads (aim: {versions})")
     columns = {
         "Signalbox": (seconds(elapsed), seconds(cost.cpu), f"{cost.downloads:,}"),
         "`xargs`": (seconds(bare_elapsed), seconds(bare_cpu), f"{bench.server.take_module_downloads():,}"),
@@ -378,7 +378,7 @@ def measure_change(bench: Bench) -> bool:
     shares["Total outside the engine"] = outside_engine(cost.cpu, steps)
     per_run = {label: seconds(used and used / len(runs)) for label, used in shares.items()}
     table("Signalbox's CPU time in that change", "Step", {"Per run": per_run})
-    return True
+    return elapsed <= bare_elapsed
 
 
 PARTS: dict[str, Callable[[Bench], bool]] = {

@@ -25,7 +25,8 @@ resource "aws_sns_topic" "events" {
   tags = { release = "NUMBER" }
 }
 """
-TARGETS = {"random": 1.3, "aws": 0.8}
+# Elapsed time, relative to `run --all`.
+TARGETS = {"random": 1.0, "aws": 0.8}
 
 
 def measure(count: int, rounds: int, states: Path, moto: Moto | None) -> bool:
@@ -87,9 +88,9 @@ def measure(count: int, rounds: int, states: Path, moto: Moto | None) -> bool:
     # The first round creates the resources and the lock files.
     ours, our_cpu, theirs, their_cpu = (median(column) for column in zip(*costs[1:], strict=True))
     print(f"One commit, {count} units with the {provider} provider: Signalbox and Terragrunt")
-    report("elapsed time", f"{ours:.1f} s and {theirs:.1f} s: {ours / theirs:.2f}")
-    ratio = our_cpu / their_cpu
-    report("CPU time", f"{our_cpu:.1f} s and {their_cpu:.1f} s: {ratio:.2f} (target: {TARGETS[provider]})")
+    ratio = ours / theirs
+    report("elapsed time", f"{ours:.1f} s and {theirs:.1f} s: {ratio:.2f} (target: {TARGETS[provider]})")
+    report("CPU time", f"{our_cpu:.1f} s and {their_cpu:.1f} s: {our_cpu / their_cpu:.2f}")
     for name, seconds in steps.items():
         report(f"  {name}", f"{seconds / count:.2f} s per unit")
     return ratio <= TARGETS[provider]
@@ -98,11 +99,12 @@ def measure(count: int, rounds: int, states: Path, moto: Moto | None) -> bool:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--units", type=int, default=30)
-    parser.add_argument("--aws-units", type=int, default=6)
+    parser.add_argument("--aws-units", type=int, default=6, help="0 skips them")
     parser.add_argument("--rounds", type=int, default=3)
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as scratch:
         is_met = measure(arguments.units, arguments.rounds, Path(scratch), None)
-        with closing(Moto(Path.home() / "moto.log")) as server:
-            is_met &= measure(arguments.aws_units, arguments.rounds, Path(scratch), server)
+        if arguments.aws_units:
+            with closing(Moto(Path.home() / "moto.log")) as server:
+                is_met &= measure(arguments.aws_units, arguments.rounds, Path(scratch), server)
     raise SystemExit(0 if is_met else 1)
