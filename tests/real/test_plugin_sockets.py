@@ -4,7 +4,6 @@ import pytest
 
 from harness.places import WITHOUT_MOUNTS
 
-
 VARIABLE = "TF_DISABLE_PLUGIN_TLS"
 PET = {
     "main.tf": f"""
