@@ -1,10 +1,11 @@
 //! Confirmation and override prompts.
 
 use std::io::{BufRead as _, IsTerminal as _};
+use std::sync::LazyLock;
 
 use client::Run;
 use review::Review;
-use tokio::sync::mpsc;
+use tokio::sync::{Mutex, mpsc};
 
 use super::super::terminal;
 
@@ -122,23 +123,28 @@ pub(crate) enum Input {
 /// After this many consecutive EOFs, the terminal is considered closed.
 const MAX_CONSECUTIVE_EOFS: usize = 5;
 
-/// Reads stdin on a dedicated thread, because a terminal read cannot be canceled. The thread ends with the process.
+/// Stdin is read on a dedicated thread, because a terminal read cannot be canceled. The thread ends with the process, so a
+/// second one would lose a line to it.
+static LINES: LazyLock<Mutex<mpsc::UnboundedReceiver<Input>>> = LazyLock::new(|| Mutex::new(read_lines()));
+
+/// Reads the answers to prompts.
 #[derive(Default)]
-pub(crate) struct LineReader(Option<mpsc::UnboundedReceiver<Input>>);
+pub(crate) struct LineReader(Option<&'static Mutex<mpsc::UnboundedReceiver<Input>>>);
 
 impl LineReader {
     /// Discards input typed before the prompt, and starts the reader thread if needed.
     pub(crate) fn expect(&mut self) {
         terminal::discard_input();
-        match &mut self.0 {
-            Some(lines) => while lines.try_recv().is_ok() {},
-            None => self.0 = Some(read_lines()),
+        // A thread that has only just started has no earlier input, and a pipe's first line is the answer.
+        if let Some(mut earlier) = LazyLock::get(&LINES).and_then(|lines| lines.try_lock().ok()) {
+            while earlier.try_recv().is_ok() {}
         }
+        self.0 = Some(&LINES);
     }
 
     /// Returns the next input, or `None` once stdin is closed.
-    pub(crate) async fn next(&mut self) -> Option<Input> {
-        self.0.as_mut()?.recv().await
+    pub(crate) async fn next(&self) -> Option<Input> {
+        self.0?.lock().await.recv().await
     }
 }
 
