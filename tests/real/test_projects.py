@@ -31,7 +31,7 @@ def merged(repository, branch, files, *command):
 def test_a_team_ships_without_an_owner(daemon, repository):
     discover, project, rule = (re.sub(r'(?m)^(user|vcs) ".*', "", text) for text in blocks(GUIDE, "hcl"))
     commands = [shlex.split(line)[1:] for line in "".join(blocks(GUIDE, "sh")).splitlines()]
-    set_secret, confirm, freeze, thaw, make_bot = commands
+    set_secret, approve, confirm, freeze, thaw, make_bot = commands
     gitea = repository.gitea
     connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
     daemon.extra_config += discover.replace("https://github.com/acme/infra.git", repository.url)
@@ -51,8 +51,15 @@ def test_a_team_ships_without_an_owner(daemon, repository):
     files = {"teams/payments/db/main.tf": RESOURCE + WITH_SECRET, "teams/shop/cache/main.tf": RESOURCE}
     head = repository.clone.push(files, "add")
     number = repository.open("add")
-    await_status(repository, head, "success")
+    # The shop has a merged root, which the pull request could edit as well. Payments has none.
+    wait_for("the workspaces", lambda: "teams-shop-cache" in says(None, "workspace", "list"))
+    wait_for("the shop's plan", lambda: [one for one in runs(daemon, "teams-shop-cache") if one["has-changes"]])
+    assert runs(daemon, DB) == []
     says("pat", *set_secret, stdin="hunter22")
+    approve = [{"42": str(number), "FULL_HASH": head}.get(word, word) for word in approve]
+    says("dev", *approve, status=1)
+    says("pat", *approve)
+    await_status(repository, head, "success")
     commit = repository.merge(number)
     run = run_of(daemon, DB, commit).expect("Needs Confirmation")
     cache = run_of(daemon, "teams-shop-cache", commit).expect("Needs Confirmation")

@@ -1,6 +1,6 @@
 //! Adds what repositories determine to a configuration: discovered workspaces, and the order of Terragrunt units.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use indexmap::IndexMap;
 use vcs_types::PathPatterns;
@@ -111,12 +111,40 @@ impl Config {
                 .collect(),
             _ => Vec::new(),
         };
+        config.distrust_first_roots();
         config.link();
         derive_dependencies(&mut config.workspaces, upstream);
         let error = error.unwrap_or_else(|| {
             "its `source` or `vcs` depends on `each`, or its paths are invalid".to_owned()
         });
         Expanded { config, invalid, lost, error }
+    }
+
+    /// A pull request chooses the directory of a new root, which may choose the project, and so the secrets and identity of the plan.
+    /// It is trusted there only if it could as well edit a root of that project. Otherwise it is treated like a fork.
+    fn distrust_first_roots(&mut self) {
+        let exposure = |one: &WorkspaceConfig| {
+            let rules = one.vcs.as_ref()?.pull_requests.as_ref()?;
+            let untrusted = (rules.untrusted_authors.clone(), rules.untrusted_branches.clone());
+            Some((
+                one.discovery.as_ref()?.label.clone(),
+                one.project.clone(),
+                rules.environment.is_some(),
+                untrusted,
+            ))
+        };
+        let merged = self.workspaces.values().filter(|one| !one.is_proposed());
+        let templates = &self.discover;
+        let exposed = HashSet::<_>::from_iter(merged.filter_map(exposure));
+        let is_first = |one: &WorkspaceConfig| {
+            let block = one.discovery.as_ref().and_then(|discovery| templates.get(&discovery.label));
+            block.is_none_or(|block| block.template.project != one.project)
+                && exposure(one).is_some_and(|own| !exposed.contains(&own))
+        };
+        let first = self.workspaces.values_mut().filter(|one| one.is_proposed() && is_first(one));
+        for rules in first.filter_map(|one| one.vcs.as_mut()?.pull_requests.as_mut()) {
+            rules.untrusted_branches = vec!["*".to_owned()];
+        }
     }
 
     /// A workspace keeps its other names after its removal, because it can still be destroyed. It loses them only to a

@@ -268,3 +268,28 @@ fn controls_select_the_project_that_a_path_gives() {
         assert_eq!(controls(selection).unwrap_err().matches(error).count(), 3, "{selection}");
     }
 }
+
+#[test]
+fn pull_request_is_untrusted_in_a_project_that_only_its_new_root_reaches() {
+    let by_path = r#"split("/", each.value.directory)[1]"#;
+    let only_new = r#"untrusted_authors = each.key == "shop-db" ? ["*"] : []"#;
+    for (project, rules, expected) in
+        [(by_path, "", [true, false]), (by_path, only_new, [true, true]), (r#""pay""#, "", [false, false])]
+    {
+        let template =
+            discover("teams", &format!("project = {project}\nvcs {{\npull_requests {{\n{rules}\n}}\n}}"))
+                .replace("git.example/infra", "github.com/acme/infra");
+        let others =
+            "project \"pay\" {}\nproject \"shop\" {}\nvcs \"github\" { token = \"not-a-real-token\" }";
+        let names = ["teams-pay-new", "teams-shop-new"];
+        let proposed = names.map(|name| Discovered { presence: Presence::Proposed, ..present(name) });
+        let config = parse(&[template, others.to_owned()]).unwrap();
+        let config = expand(&config, proposed.into_iter().chain([present("teams-shop-db")]));
+        let is_untrusted = |name: &str| {
+            let vcs = config.workspaces[name].vcs.as_ref().unwrap();
+            vcs.pull_requests.as_ref().unwrap().untrusted_branches == ["*"]
+        };
+        assert_eq!(names.map(is_untrusted), expected, "{project} {rules}");
+        assert!(!is_untrusted("teams-shop-db"));
+    }
+}
