@@ -142,6 +142,23 @@ def test_values_follow_the_visibility_of_the_repository_and_each_workspaces_choi
         assert WITHHELD not in await_comment(forge.comments_of, number, '"huge"')
 
 
+def test_values_are_withdrawn_with_the_last_pull_requests_block(daemon, forge):
+    watch(daemon, "prod", forge.clone_url, VALUES)
+    watch(daemon, "dev", forge.clone_url)
+    start(daemon, forge.connection())
+    with_values, _ = forge.open("topic", {"envs/prod/main.tf": root("huge")})
+    without, _ = forge.open("other", {"envs/dev/main.tf": root("tiny")})
+    await_comment(forge.comments_of, with_values, '"huge"')
+    await_comment(forge.comments_of, without, "1 to add")
+
+    for name in ("prod", "dev"):
+        watch(daemon, name, forge.clone_url, "push = true")
+    daemon.reload()
+
+    wait_for("the withdrawal", lambda: "huge" not in "".join(forge.comments_of(with_values)))
+    assert "no longer plans" not in "".join(forge.comments_of(without))
+
+
 def test_values_and_errors_lack_the_secrets_that_a_weaker_plan_does_not_know(daemon, forge):
     environment = 'sensitive_environment = { KEY = "weak-Key-5150" }'
     weaker = f'push = true\npull_requests {{\ncomment = "values"\n{environment}\n}}'

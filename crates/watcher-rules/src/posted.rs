@@ -90,6 +90,9 @@ pub struct PostedComment {
     pub id: Option<u64>,
     /// The digest of the record that the posted comment was rendered from.
     pub digest: Option<Digest>,
+    /// Whether the forge may have a text with values.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_values: bool,
     /// What it has offered to confirm.
     #[serde(default, skip_serializing_if = "Offers::is_empty")]
     pub offers: Offers,

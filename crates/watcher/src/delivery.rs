@@ -20,7 +20,7 @@ use watcher_rules::{Entry, Hold, PostedComment, PostedStatus, Progress, PullRequ
 use crate::comments::{Comments, needs_comment};
 use crate::head_pipelines::HeadPipelines;
 use crate::lost_comments::LostComments;
-use crate::posting::{post_comment, post_reply, post_status};
+use crate::posting::{post_comment, post_reply, post_status, withdraw_comment};
 use crate::pull_requests::PullRequests;
 use engine::repositories::Error;
 
@@ -62,6 +62,7 @@ pub(crate) struct Reporter {
 enum Write<'a> {
     Status(&'a Change<'a>),
     Comment(&'a PullRequest, Option<PostedComment>),
+    Withdrawal(PostedComment),
     Reply(Reply),
 }
 
@@ -162,7 +163,7 @@ impl Reporter {
     }
 
     /// The comments to write, and the pull requests whose comments are up to date. Deletes the comment records of pull requests
-    /// that are no longer tracked.
+    /// that are no longer tracked. If that is because the repository has none planned, their values are withdrawn first.
     async fn compare_comments<'a>(
         &self,
         of: &PullRequests<'_>,
@@ -171,6 +172,16 @@ impl Reporter {
         let (store, key) = (of.context.store(), &of.repository.key);
         let mut posted: HashMap<u64, PostedComment> =
             store.tracked::<PostedComment>(key).await?.into_iter().map(|one| (one.number, one)).collect();
+        let report = |number: u64, commit: &str| {
+            let name = format!("comment {number}");
+            Report {
+                scope: name.clone(),
+                name,
+                commit: commit.to_owned(),
+                kind: Kind::Comment,
+                place: Place::Conversation(number),
+            }
+        };
         let mut outdated = Vec::new();
         let mut current = HashSet::new();
         for record in records {
@@ -186,20 +197,18 @@ impl Reporter {
                 None if !needs_comment(of.repository, record) => continue,
                 _ => {}
             }
-            let name = format!("comment {number}");
-            let report = Report {
-                scope: name.clone(),
-                name,
-                commit: record.head.clone(),
-                kind: Kind::Comment,
-                place: Place::Conversation(number),
-            };
-            outdated.push((report, Write::Comment(record, known)));
+            outdated.push((report(number, &record.head), Write::Comment(record, known)));
         }
         // The search for lost comments adds records that `records` does not have yet.
         if !posted.is_empty() {
             let stored = of.all().await?;
             posted.retain(|number, _| !stored.contains_key(number));
+        }
+        if !of.repository.plans_pull_requests() {
+            let with_values = posted.extract_if(|_, comment| comment.has_values);
+            outdated.extend(
+                with_values.map(|(number, comment)| (report(number, ""), Write::Withdrawal(comment))),
+            );
         }
         store.track(posted.values().map(|comment| comment.removed(key)).collect()).await?;
         Ok((outdated, current))
@@ -287,7 +296,7 @@ impl Reporter {
                     _ => of_kind(Kind::Progress),
                 }
             }
-            Write::Comment(..) | Write::Reply(_) => Duration::ZERO,
+            Write::Comment(..) | Write::Withdrawal(_) | Write::Reply(_) => Duration::ZERO,
         }
     }
 
@@ -302,6 +311,7 @@ impl Reporter {
         let sent = match write {
             Write::Status(change) => post_status(of, change).await,
             Write::Comment(record, known) => self.send_comment(of, record, known.as_ref()).await,
+            Write::Withdrawal(comment) => withdraw_comment(of, comment).await,
             Write::Reply(reply) => post_reply(of, reply).await,
         };
         match sent {
@@ -331,7 +341,9 @@ impl Reporter {
     ) -> Result<(), Error> {
         let lacks_statuses = self.lacks_statuses(record);
         let (text, offer) = self.comments.render(of, record, lacks_statuses).await?;
-        post_comment(of, record, known, self.comment_digest(of, record), &text, &offer).await?;
+        let has_values =
+            self.comments.choices_of_values(of.repository, record).is_some_and(|(_, are_shown)| are_shown);
+        post_comment(of, record, known, self.comment_digest(of, record), &text, has_values, &offer).await?;
         if is_throttled(of, record) {
             self.edits.entry(record.link.number).or_insert((Instant::now(), 0)).1 += 1;
         } else {

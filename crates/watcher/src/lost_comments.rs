@@ -117,7 +117,15 @@ async fn adopt_since(of: &PullRequests<'_>, since: Timestamp) -> Result<(), Erro
         }
         let offers = known.remove(&number).map(|known| known.offers).unwrap_or_default();
         writes.push(
-            PostedComment { number, nonce: nonce.to_owned(), id: Some(id), digest: None, offers }.saved(key),
+            PostedComment {
+                number,
+                nonce: nonce.to_owned(),
+                id: Some(id),
+                digest: None,
+                has_values: true,
+                offers,
+            }
+            .saved(key),
         );
     }
     Ok(store.track(writes).await?)

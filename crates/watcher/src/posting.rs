@@ -56,6 +56,7 @@ pub(crate) async fn post_comment(
     known: Option<&PostedComment>,
     digest: Digest,
     text: &str,
+    has_values: bool,
     offer: &Offer,
 ) -> Result<(), Error> {
     let (number, sent_at) = (record.link.number, of.context.now());
@@ -67,10 +68,14 @@ pub(crate) async fn post_comment(
     let body = |comment: &PostedComment| of.pages().installation().body(&comment.nonce, text);
     let confirmed = |mut comment: PostedComment, id| {
         comment.offers.publish(offer, sent_at);
-        PostedComment { id: Some(id), digest: Some(digest), ..comment }
+        PostedComment { id: Some(id), digest: Some(digest), has_values, ..comment }
     };
-    let unconfirmed =
-        known.map(|known| PostedComment { digest: None, offers: offers.clone(), ..known.clone() });
+    let unconfirmed = known.map(|known| PostedComment {
+        digest: None,
+        has_values: has_values || known.has_values,
+        offers: offers.clone(),
+        ..known.clone()
+    });
     if let Some(comment) = &unconfirmed {
         if known != Some(comment) {
             save(comment).await?;
@@ -84,7 +89,7 @@ pub(crate) async fn post_comment(
         }
     }
     let nonce = hex::encode(&Digest::of(new_token().map_err(Error::Other)?.as_bytes()).as_bytes()[..12]);
-    let comment = PostedComment { number, nonce, id: None, digest: None, offers };
+    let comment = PostedComment { number, nonce, id: None, digest: None, has_values, offers };
     save(&comment).await?;
     match (of.forge.create_comment(number, &body(&comment)).await, unconfirmed) {
         (Ok(id), _) => Ok(save(&confirmed(comment, id)).await?),
@@ -95,6 +100,13 @@ pub(crate) async fn post_comment(
         }
         (Err(error), _) => Err(error.into()),
     }
+}
+
+/// Removes the text of a comment whose pull request is no longer tracked, and then forgets it.
+pub(crate) async fn withdraw_comment(of: &PullRequests<'_>, comment: &PostedComment) -> Result<(), Error> {
+    let text = "Signalbox no longer plans the pull requests of this repository, and has removed the values from this comment.";
+    edit(of.forge, comment, &of.pages().installation().body(&comment.nonce, text)).await?;
+    Ok(of.context.store().track(vec![comment.removed(&of.repository.key)]).await?)
 }
 
 /// Writes a reply, unless an earlier attempt has arrived.
