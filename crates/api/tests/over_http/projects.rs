@@ -152,20 +152,31 @@ async fn handover_disables_the_former_teams_notifications() {
     server.reload(&blocks("new")).await;
 
     assert!(!store.object::<store::Notification>(id).await.unwrap().data.enabled);
+    let log = server.get("owner", "/api/signalbox/v1/audit-log?workspace=ledger").await.text();
+    assert_eq!(log.matches("notification.disable").count(), 1, "{log}");
+    let mistyped = server.get("owner", "/api/signalbox/v1/audit-log?workspace=ledger,ledge").await;
+    assert_refused(&mistyped, 400, "no workspace matches");
 }
 
 #[tokio::test]
-async fn reload_cannot_take_a_workspace_out_of_a_frozen_project() {
+async fn workspace_stays_frozen_wherever_the_config_file_puts_it() {
     let blocks = |project: &str| {
-        format!("project \"{project}\" {{}}\nworkspace \"ledger\" {{ project = \"{project}\" }}")
+        format!(
+            "project \"{project}\" {{}}\nworkspace \"ledger\" {{\nproject = \"{project}\"\n}}\n{PROJECT}\n{TEAM}"
+        )
     };
-    let server = Seeding::begin().await.with(&blocks("shop")).start().await;
+    let mut server =
+        Seeding::begin().await.with(&blocks("shop")).start_engine(crate::support::PUBLIC_URL).await;
     let freeze = json!({ "projects": ["shop"], "reason": "incident" }).to_string();
     server.post("owner", "/api/signalbox/v1/freezes", freeze).await.ok(200);
+    let named = |server: &Server| server.engine.freezes().remove(0).freeze.workspaces;
 
-    let refusal = server.try_reload(&blocks("store")).await.unwrap_err();
-    assert!(refusal.contains("ledger out of a frozen project"), "{refusal}");
-    server.reload("project \"shop\" {}").await;
+    server.restart_with(&blocks("store")).await;
+    assert_eq!(named(&server), ["ledger"]);
+
+    server.reload(&blocks("store").replace("\"ledger\" {", "\"books\" {\nrenamed_from = \"ledger\"\n")).await;
+    assert_eq!(named(&server), ["ledger", "books"]);
+    assert_eq!(server.store.freezes().await.unwrap()[0].workspaces, ["ledger", "books"]);
 }
 
 #[tokio::test]

@@ -127,34 +127,12 @@ pub(crate) async fn admit(
     } else {
         config.clone()
     };
-    keeps_frozen_projects(settings, &config)?;
     let synced = match dry_run(settings, &config).await {
         Ok(report) => Ok(report),
         Err(SyncError::Store(error)) => Err(error),
         Err(SyncError::Conflicts(conflicts)) => return Err(conflicts),
     };
     Ok(Admitted { config, synced })
-}
-
-/// A started freeze is not in the file, so whoever renames a project or moves a workspace there may not know of it.
-fn keeps_frozen_projects(settings: &WorkspaceSettings, new: &Config) -> Result<(), Vec<String>> {
-    let running = settings.config();
-    let mut freezes = settings.freezes.started();
-    freezes.retain(|freeze| !freeze.projects.is_empty() && freeze.lasts_at(settings.now()));
-    let left = freezes.iter().filter_map(|freeze| {
-        let leaves = |block: &&WorkspaceConfig| {
-            let mut names = [&block.name].into_iter().chain(&block.renamed_from);
-            names.any(|name| running.target(name, None).is_in(&freeze.projects))
-                && !freeze.covers(&new.target(&block.name, None))
-        };
-        Some(format!(
-            "this would take the workspace {} out of a frozen project; first end that freeze with: signalbox freeze end {}",
-            new.workspaces.values().find(leaves)?.name,
-            freeze.name
-        ))
-    });
-    let reasons = Vec::from_iter(left);
-    if reasons.is_empty() { Ok(()) } else { Err(reasons) }
 }
 
 /// Records a new configuration in the audit log, stores it, and makes it the running one.
@@ -207,12 +185,16 @@ pub(super) fn store<'a>(
 ) -> BoxFuture<'a, Result<(), SyncError>> {
     Box::pin(async move {
         let blobs = store_secrets(settings, config).await?;
+        // The transaction can add workspaces to freezes.
+        let freezing = settings.freezes.lock().await;
         let (synced, managed) = transact(settings, config, blobs, blocked_by, SyncMode::Commit).await?;
         settings.file_managed.send_replace(managed);
         log(&synced);
         for run in synced.canceled {
             clean_up(&settings.pending_cleanup, settings.runner.run_dir(run), run, BTreeSet::new()).await;
         }
+        settings.freezes.load(&settings.store).await?;
+        drop(freezing);
         Ok(roster::record(settings, config).await?)
     })
 }

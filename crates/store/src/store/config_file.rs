@@ -7,6 +7,7 @@ use lifecycle::consent::Decision;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Event, State, TaskStage, Work};
 
+use super::controls::Frozen;
 use super::{Change, Records, Store, runs};
 use crate::consent_inputs::Lapses;
 use crate::record::{Actor, Declared, FileInventory, NewWorkspace, Origin, RunEvent, RunUpdate};
@@ -74,12 +75,14 @@ impl Store {
         }
         let written = self.write_unaudited(Lapses::Anywhere, move |tx| {
             Box::pin(async move {
+                let frozen = Box::pin(Frozen::read(tx.sql())).await?;
                 let report = Box::pin(store_workspaces(tx, &file, surveys, now)).await?;
                 let declared = declare(&ids(&sql::identity::all(tx.sql()).await?));
                 let all = sql::workspaces::all(tx.sql()).await?;
                 let stored = Box::pin(sql::declared::store(tx.sql(), &declared, &all, now)).await;
                 match (stored, mode) {
                     (Ok(changed), SyncMode::Commit) => {
+                        Box::pin(frozen.keep(tx.sql())).await?;
                         changed.into_iter().for_each(|id| tx.changed(Change::Workspace { id }));
                         Ok(report)
                     }

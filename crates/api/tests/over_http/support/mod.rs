@@ -107,7 +107,7 @@ impl TestResponse {
 }
 
 pub struct Server {
-    store: Store,
+    pub store: Store,
     pub engine: Engine,
     pub executor: Arc<HangingExecutor>,
     pub router: Router,
@@ -401,6 +401,11 @@ impl Server {
             launch(&self.store, &self.executor, Arc::new(config), PUBLIC_URL, &self.shutdown).await;
     }
 
+    /// Like [`Self::reload`], but the file is edited while the engine is stopped.
+    pub async fn restart_with(&mut self, blocks: &str) {
+        self.restart(config(self.folder.path(), blocks)).await;
+    }
+
     /// Sends a request and buffers the response.
     pub async fn send(&self, request: Request<Body>) -> TestResponse {
         let response = self.router.clone().oneshot(request).await.unwrap();
@@ -423,14 +428,7 @@ impl Server {
 
     /// Replaces the blocks that [`Seeding::with`] has added.
     pub async fn reload(&self, blocks: &str) {
-        self.try_reload(blocks).await.unwrap();
-    }
-
-    pub async fn try_reload(&self, blocks: &str) -> Result<(), String> {
-        self.engine
-            .reload(Arc::new(config(self.folder.path(), blocks)))
-            .await
-            .map_err(|error| error.to_string())
+        self.engine.reload(Arc::new(config(self.folder.path(), blocks))).await.unwrap();
     }
 
     pub fn database(&self) -> PathBuf {
