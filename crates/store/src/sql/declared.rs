@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use jiff::Timestamp;
 use lifecycle::id::{FileInventoryId, Kind as _, OrganizationId, ProjectId, WorkspaceId};
 
-use super::{objects, push_in, tags, workspaces};
+use super::{audit, objects, push_in, tags, workspaces};
 use crate::db::{Db, Statement, query};
 use crate::record::{
-    Declared, FileInventory, Labels, Link, Notification, Object, ObjectData, ObjectFilter, Project, Relink,
-    ReservedTagKey, TagKind, TeamProjectAccess, Workspace,
+    AuditEvent, AuditResource, Declared, FileInventory, Labels, Link, Notification, Object, ObjectData,
+    ObjectFilter, Project, Relink, ReservedTagKey, TagKind, TeamProjectAccess, Workspace,
 };
 use crate::{Conflict, Error, SyncError};
 
@@ -101,9 +101,12 @@ async fn disable_teams_notifications(
     declared: &BTreeSet<String>,
 ) -> Result<(), Error> {
     let all: Vec<Object<Notification>> = objects::matching(db, &ObjectFilter::within(workspace)).await?;
-    for mut one in all.into_iter().filter(|one| !declared.contains(&one.id.to_string())) {
+    for mut one in all.into_iter().filter(|one| one.data.enabled && !declared.contains(&one.id.to_string())) {
         one.data.enabled = false;
         objects::update(db, &one).await?;
+        let mut event = AuditEvent::of_config_file("notification.disable", one.id.to_string(), Vec::new());
+        audit::describe(db, &mut event.resources, vec![AuditResource::new(one.id.to_string())]).await?;
+        audit::insert(db, vec![event], Timestamp::now()).await?;
     }
     Ok(())
 }

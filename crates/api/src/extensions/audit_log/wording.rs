@@ -274,6 +274,11 @@ const ACTIONS: &[(&str, AuditTopic, &str)] = &[
         "tested the notification {nc}[ of {ws}][ of the project {prj}]",
     ),
     (
+        "notification.disable",
+        Settings,
+        "disabled the notification {nc}[ of {ws}], because the workspace left its project",
+    ),
+    (
         "notification.test-failed",
         Settings,
         "sent a test message for the notification {nc|fact:name}[ of {ws}][ of the project {prj}]; it was not accepted, and nothing changed",

@@ -8,7 +8,7 @@ use store::{ACCOUNTS, AuditEntry, Records, WorkspaceName};
 use text::matches_wildcard;
 
 use super::entries::text_parameter;
-use crate::jsonapi::{Parameter, Query, Result};
+use crate::jsonapi::{ApiError, Parameter, Query, Result};
 
 pub(super) const PARAMETER: Parameter = Parameter::new(
     "workspace",
@@ -17,6 +17,14 @@ pub(super) const PARAMETER: Parameter = Parameter::new(
 
 /// With more texts, the database would take longer than a look at every entry.
 const MAX_TEXTS: usize = 20;
+
+/// Texts of which an entry has one if it names a workspace that matches. That is all that remains of a deleted one.
+fn traces(pattern: &str) -> Vec<String> {
+    match pattern.split(['*', '?']).max_by_key(|part| part.len()).filter(|part| *part != pattern) {
+        Some(literal) => vec![literal.to_owned()],
+        None => vec![format!("\"{pattern}\""), format!("\"workspace.{pattern}\"")],
+    }
+}
 
 /// Without patterns, it selects every entry.
 pub(super) struct WorkspaceFilter {
@@ -30,7 +38,21 @@ impl WorkspaceFilter {
     pub(super) async fn of(query: &Query, store: &Records) -> Result<Self> {
         let patterns = text_parameter(query, PARAMETER.name)?.split([',', ' ']).filter(|one| !one.is_empty());
         let patterns = Vec::from_iter(patterns.map(str::to_owned));
-        let renamed = if patterns.is_empty() { Vec::new() } else { store.tracked(ACCOUNTS).await? };
+        if patterns.is_empty() {
+            return Ok(Self::new(patterns, Vec::new()));
+        }
+        let renamed: Vec<WorkspaceName> = store.tracked(ACCOUNTS).await?;
+        let current = store.workspaces().await?;
+        let names =
+            Vec::from_iter(current.iter().map(|one| &one.name).chain(renamed.iter().map(|one| &one.name)));
+        for pattern in &patterns {
+            if !names.iter().any(|name| matches_wildcard(pattern, name))
+                && store.audit_entries_with(None, None, &traces(pattern), 1).await?.is_empty()
+            {
+                let detail = format!("no workspace matches \"{pattern:.100}\", now or in the audit log");
+                return Err(ApiError::bad_parameter(PARAMETER.name, detail));
+            }
+        }
         Ok(Self::new(patterns, renamed))
     }
 

@@ -212,10 +212,7 @@ async fn workspace_filter_takes_patterns_and_follows_renames() {
         ("prod-db", &[0, 1, 3, 4, 5][..]),
         ("pro*", &[0, 1, 3, 4, 5]),
         ("db", &[0, 1, 2, 3, 4, 5, 6]),
-        ("none,*-d?", &[0, 1, 3, 4, 5]),
-        ("prod-web", &[3, 4]),
-        ("d", &[]),
-        ("%25", &[]),
+        ("prod-db,*-d?", &[0, 1, 3, 4, 5]),
     ] {
         let query = format!("workspace={filter}");
         let found = sentences(&server, &query).await;
@@ -223,6 +220,9 @@ async fn workspace_filter_takes_patterns_and_follows_renames() {
         let found =
             Vec::from_iter(export(&server, &query).await.into_iter().map(|one| one["cursor"].clone()));
         assert_eq!(found, Vec::from_iter(expected.iter().map(|place| cursors[*place].clone())), "{filter}");
+    }
+    for mistyped in ["d", "%25", "prod-web,db", "nothing-*"] {
+        server.get("owner", &format!("{OWN}/audit-log?workspace={mistyped}")).await.ok(400);
     }
 }
 
@@ -307,4 +307,20 @@ async fn last_activity_outlives_sessions() {
     server.post("owner", &format!("{OWN}/users/sam/actions/suspend"), "").await.ok(200);
     server.get("sam", "/api/v2/account/details").await.ok(401);
     assert_eq!(last_active(&server).await, active);
+}
+
+#[tokio::test]
+async fn upgrade_takes_last_activity_from_tokens_once() {
+    let mut server = Seeding::begin().await.start_engine(crate::support::PUBLIC_URL).await;
+    let at = jiff::Timestamp::from_second(1_700_000_000).unwrap();
+    let used = store::TokenUse { digest: store::Digest::of(crate::support::token("reader").as_bytes()), at };
+    server.store.track(vec![store::Tracked::saved(&used, store::ACCOUNTS)]).await.unwrap();
+    for (is_due, expected) in [(false, None), (true, Some(at)), (false, Some(at))] {
+        if is_due {
+            server.sql("INSERT INTO upgrades_due VALUES (11)").await;
+        }
+        server.restart_with("").await;
+        assert_eq!(server.engine.token_uses().last_of_user("reader"), expected);
+        assert!(!server.store.is_upgrade_due(store::UpgradeStep::UserActivity).await.unwrap());
+    }
 }
