@@ -61,7 +61,9 @@ impl Client {
     pub async fn evidence(&self, query: AppliesQuery, limit: usize) -> Result<Evidence, ClientError> {
         let mut all = AppliesPage::default();
         loop {
-            let page = self.applies(&query, all.next.as_deref(), None).await?;
+            // One more shows whether the list is complete.
+            let missing = u32::try_from((limit - all.applies.len()).saturating_add(1)).ok();
+            let page = self.applies(&query, all.next.as_deref(), missing).await?;
             all.applies.extend(page.applies);
             all.gaps.extend(page.gaps);
             all.next = page.next;

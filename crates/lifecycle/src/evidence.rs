@@ -186,6 +186,9 @@ impl AppliedResult {
 impl Applied {
     /// Who let it through, such as `ada, grace` or `auto-apply`.
     pub fn approval(&self) -> String {
+        if self.is_auto_applied && self.approvers == [self.started_by.as_str()] {
+            return format!("{} (with auto-apply)", self.started_by);
+        }
         let automatic = self.is_auto_applied.then_some("auto-apply");
         Vec::from_iter(self.approvers.iter().map(String::as_str).chain(automatic)).join(", ")
     }

@@ -29,6 +29,7 @@ impl Launched<'_> {
         let pull_requests = pull_requests(run);
         let fetched = self.configuration.and_then(|version| version.commit.as_ref());
         let pinned = run.options.commit.as_ref().map(|commit| &commit.sha);
+        let authors = self.authors(&pull_requests);
         let mut approvers = run.approvers();
         let mut uncounted_confirmers = run.uncounted_confirmers();
         if run.is_auto_applied()
@@ -59,14 +60,14 @@ impl Launched<'_> {
             message: lifecycle::wire::title(&run.options.message, &run.created_by),
             started_by: run.created_by.clone(),
             commit: pinned.or(fetched.map(|commit| &commit.sha)).cloned(),
-            authors: self.authors(&pull_requests),
             approvers,
             uncounted_confirmers,
             is_auto_applied: run.is_auto_applied(),
             reviewers: run.approvals().reviews.all.iter().map(Review::described).collect(),
             overrides: self.overrides().chain(self.accepted_warnings()).collect(),
             is_reviewed_plan: run.plan.as_ref().and_then(|plan| Some(plan.reviewed.as_ref()?.matches())),
-            notes: self.notes(&pull_requests),
+            notes: self.notes(&pull_requests, &authors),
+            authors,
             pull_requests,
         }
     }
@@ -151,7 +152,7 @@ impl Launched<'_> {
         recorded.and_then(|one| one.why).or_else(|| confirmed?.why.clone())
     }
 
-    fn notes(&self, pull_requests: &[MergedPullRequest]) -> Vec<String> {
+    fn notes(&self, pull_requests: &[MergedPullRequest], authors: &[String]) -> Vec<String> {
         let run = self.run;
         let approvals = run.approvals();
         let is_unread = approvals.reviews.reading != Reading::Complete && !pull_requests.is_empty();
@@ -159,8 +160,9 @@ impl Launched<'_> {
         let options = &run.options;
         let listed =
             |words: &str, all: &[String]| (!all.is_empty()).then(|| format!("{words} {}.", all.join(", ")));
+        let doubt = if authors.is_empty() { "Its authors are unknown" } else { "It may have other authors" };
         let all = [
-            self.doubt_about_authors().map(|why| format!("It may have other authors, because {why}.")),
+            self.doubt_about_authors().map(|why| format!("{doubt}, because {why}.")),
             is_unread.then(|| "The reviews of its pull requests were not read from the forge.".to_owned()),
             uploader.map(|user| uploaded_by(user)),
             options.undoes.as_ref().map(|undone| format!("It undoes {}.", undone.run)),

@@ -260,3 +260,14 @@ async fn record_of_a_push_under_a_rule_has_its_author_and_approver() {
     assert_eq!(record["kind"], "state-push");
     assert_eq!([&record["authors"], &record["approvers"]], [&json!(["stranger"]), &json!(["owner"])]);
 }
+
+#[tokio::test]
+async fn auto_apply_that_a_user_asked_for_is_no_second_approver() {
+    let (world, _forge) = applied_once("").await;
+    ok(&world, "run start app --var size=7 --auto-apply --follow");
+
+    let table = ok(&world, "run list --applied -n 1");
+    assert!(table.contains("approvers     owner (with auto-apply)\n"), "{table}");
+    let record = json_of(&world, "run list --applied -n 1");
+    assert_eq!((record["applies"].as_array().unwrap().len(), &record["is_complete"]), (1, &json!(false)));
+}

@@ -90,7 +90,7 @@ pub(crate) async fn records_outlive_their_runs_and_workspace(store: Store) {
     assert_eq!((&found[0], &found[1..]), (&pushed, &ended[..]));
     // Like those of an earlier release, these plans have not recorded their authors.
     assert!(
-        before[1].authors.is_empty() && before[1].notes[0].contains("may have other authors"),
+        before[1].authors.is_empty() && before[1].notes[0].contains("Its authors are unknown"),
         "{before:?}"
     );
 }
