@@ -29,12 +29,6 @@ impl AuthorizerCache {
         let granted = Arc::new(StoredGrants::read(&store).await?);
         let current = watch::Sender::new(Arc::new(Authorizer::new(config, granted)));
         let uses = TokenUses::new(store.tracked(store::ACCOUNTS).await?);
-        // Earlier releases stored only the uses of tokens.
-        for token in current.borrow().all_tokens() {
-            if let (crate::Principal::User(user), Some(at)) = (token.holder(), uses.last(token.digest())) {
-                uses.note_user(user, at);
-            }
-        }
         Ok(Self { store, current, reloading: Mutex::default(), is_stale: AtomicBool::new(false), uses })
     }
 

@@ -66,7 +66,7 @@ impl Engine {
         ConfigAudit { store: &parts.store, now: (parts.clock)() }.start(&parts.config).await?;
         let authz = AuthorizerCache::load(parts.store.records().clone(), parts.config.clone()).await?;
         let context = Arc::new(Context::new(parts, authz, derived));
-        context.settings.freezes.load(&context.store).await?;
+        crate::upgrade::take_step_before_sync(&context.store).await?;
         // The workspaces must exist before the daemon reports that it is ready.
         context.settings.sync().await?;
         derived::prune(&context.settings).await?;

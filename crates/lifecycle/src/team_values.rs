@@ -229,6 +229,7 @@ mod tests {
         let inferred = plan(1, None, Some(HiddenFromHooks));
         let mut old = Baseline { state: inferred.state.clone(), ..Baseline::default() };
         old.initialize(&inferred);
+        old.accept(Some(&Basis::default()));
         assert_eq!(shifts(&old, &plan(2, None, None)), [Shift::LeftBehind]);
         old.accept(Some(&inferred));
         assert_eq!(shifts(&old, &inferred), []);

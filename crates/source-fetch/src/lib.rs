@@ -78,7 +78,7 @@ pub use request::{FORMAT, FetchRequest, Invocation, Limits, Mirrored, Reuse, Sou
 pub use root_module::{Survey, detect_state_storage, survey, uses_remote_workspace};
 pub use unit::{inspect_unit, read_unit, stack_of, state_inputs, uses_repository_name};
 pub use unpack::{unpack, validate_archive};
-pub use variables::Declaration;
+pub use variables::{Declaration, assigned_in};
 pub use withheld::withheld_links;
 
 /// The prefix of the log line that reports a failed fetch.

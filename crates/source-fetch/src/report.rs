@@ -26,6 +26,9 @@ pub struct FetchReport {
     /// The variables that the root module declares.
     #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
     pub variables: std::collections::BTreeMap<String, crate::variables::Declaration>,
+    /// The variables that the workspace's `var_files` set.
+    #[serde(default, skip_serializing_if = "std::collections::BTreeSet::is_empty")]
+    pub in_var_files: std::collections::BTreeSet<String>,
     /// Present if the working directory is a Terragrunt unit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unit: Option<Unit>,

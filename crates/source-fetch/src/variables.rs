@@ -1,6 +1,6 @@
-//! Merges a root module's variable declarations.
+//! Finds the variables that a root module declares, and those that its variable files set.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs::File;
 use std::path::Path;
@@ -33,6 +33,26 @@ pub(crate) fn declared(root: &Path, files: &[OsString]) -> BTreeMap<String, Decl
         }
     }
     variables
+}
+
+/// The variables that these variable files in `root` set.
+pub(crate) fn assigned(root: &Path, files: &[String]) -> BTreeSet<String> {
+    let read = |name: &String| {
+        File::open(root.join(name)).and_then(|file| files::text::read_bytes(file, MAX_FILE_BYTES)).ok()
+    };
+    files.iter().filter_map(read).flat_map(|bytes| assigned_in(&String::from_utf8_lossy(&bytes))).collect()
+}
+
+/// The variables that the text of a `.tfvars` or `.tfvars.json` file sets.
+pub fn assigned_in(text: &str) -> Vec<String> {
+    let text = text.trim_start_matches('\u{feff}');
+    if let Ok(values) = serde_json::from_str::<serde_json::Map<_, _>>(text) {
+        return values.into_iter().map(|(name, _)| name).collect();
+    }
+    let names = |document: hcl_reader::Document<'_>| {
+        document.body.attributes.iter().map(|attribute| attribute.name.as_str().to_owned()).collect()
+    };
+    hcl_reader::parse(text, text.len()).map(names).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::{each, fails, json_of, ok, piped};
 use crate::page::Visitor;
-use crate::support::{Block, Setup, TerraformClient, World, hook, newest, receiver, terraform};
+use crate::support::{Block, Forge, Setup, TerraformClient, World, hook, newest, receiver, terraform};
 
 const PROJECTS: &str = r#"
 team "payments" { members = ["stranger"] }
@@ -238,12 +238,48 @@ async fn value_that_a_variable_file_overrides_or_frees_holds_the_plan() {
         std::fs::write(world.source("net").join("prod.tfvars"), format!("password = \"a\"\n{more}")).unwrap();
     };
     write("");
+    let (_, _, refusal) = piped(&world, TEAM, "variable set password b -w net", "");
+    assert!(refusal.contains("its value wins") && !refusal.contains("/data/"), "{refusal}");
     team(&world, "variable set size of-team -w net");
     world.auto_applies("net", "Applied").await;
     write("size = \"of-file\"\n");
     confirm_shift(&world, &["size is overridden"]).await;
     write("");
     confirm_shift(&world, &["size was ignored and now applies"]).await;
+}
+
+#[tokio::test]
+async fn variable_file_of_an_unwatched_repository_holds_the_plan() {
+    let setup = Setup::new();
+    let forge = Forge::start(setup.path(), &[("main.tf", MAIN)]);
+    let first = forge.push_as("Dev", &[("prod.tfvars", "password = \"a\"")]);
+    let second = forge.push_as("Dev", &[("prod.tfvars", "password = \"a\"\nsize = \"of-file\"")]);
+    let source = forge.source().replace("ref = \"main\"", &format!("ref = {first:?}"));
+    let net = format!("workspace \"net\" {{\n{source}\n{IN_PAYMENTS}\nvar_files = [\"prod.tfvars\"]\n}}");
+    let world = setup.block(&forge.connection()).block(PROJECTS).block(&net).start();
+    team(&world, "variable set size of-team -w net");
+    world.auto_applies("net", "Applied").await;
+
+    world.change_config(|config| config.replace(&first, &second)).await;
+
+    confirm_shift(&world, &["size is overridden"]).await;
+}
+
+#[tokio::test]
+async fn move_in_the_restart_of_an_upgrade_holds_the_plan() {
+    let mut world = payments(Setup::new(), "variables = { password = \"of-file\" }");
+    team(&world, "variable-set create sizes");
+    team(&world, "variable set size of-team -s sizes");
+    team(&world, "variable-set attach sizes --project payments");
+    world.auto_applies("net", "Applied").await;
+
+    let config = std::fs::read_to_string(world.config_file()).unwrap();
+    std::fs::write(world.config_file(), config.replace(IN_PAYMENTS, "project = \"shop\"")).unwrap();
+    let as_of_format_7 = "UPDATE workspaces SET baseline = json_remove(baseline, '$.team_values');
+        INSERT INTO upgrades_due VALUES (10)";
+    world.restart_after_sql(as_of_format_7).await;
+
+    confirm_shift(&world, &["size stays with the workspace's former project"]).await;
 }
 
 #[tokio::test]

@@ -3,12 +3,22 @@
 mod baselines;
 mod run_variables;
 mod team_values;
+mod user_activity;
 
-use store::UpgradeStep;
+use store::{Store, UpgradeStep};
 
 use crate::context::Context;
 
-/// Takes the steps that are due. Call it before any run continues.
+/// Takes the step that needs the workspaces as the earlier release left them. Call it before the config file is stored.
+pub(crate) async fn take_step_before_sync(store: &Store) -> Result<(), store::Error> {
+    if store.is_upgrade_due(UpgradeStep::TeamValues).await? {
+        Box::pin(team_values::infer_all(store)).await?;
+        store.finish_upgrade(UpgradeStep::TeamValues).await?;
+    }
+    Ok(())
+}
+
+/// Takes the other steps that are due. Call it before any run continues.
 pub(crate) async fn take_due_steps(context: &Context) -> Result<(), store::Error> {
     let store = &context.store;
     if store.is_upgrade_due(UpgradeStep::RunVariables).await? {
@@ -29,5 +39,9 @@ pub(crate) async fn take_due_steps(context: &Context) -> Result<(), store::Error
         store.complete_audit_log().await?;
         store.finish_upgrade(UpgradeStep::AuditFacts).await?;
     }
-    Box::pin(team_values::infer_missing(context)).await
+    if store.is_upgrade_due(UpgradeStep::UserActivity).await? {
+        user_activity::take_from_tokens(context).await?;
+        store.finish_upgrade(UpgradeStep::UserActivity).await?;
+    }
+    Ok(())
 }

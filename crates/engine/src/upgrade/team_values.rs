@@ -1,39 +1,40 @@
-//! Up to format 7, no plan recorded the values of a project's sets, so a move before the next plan would lose them unnoticed.
+//! Step 10. Up to format 7, no plan recorded the values of a project's sets, so a move before the next plan would go unnoticed.
 
-use std::collections::HashSet;
-
+use futures::{StreamExt as _, TryStreamExt as _, stream};
 use lifecycle::baseline::Basis;
-use store::{Object, ObjectFilter, Origin, VariableSet};
+use store::{Origin, Settings, Store, Workspace};
 
-use crate::context::Context;
+use crate::workspaces::team_values;
+use crate::workspaces::team_variables::StoredVariables;
 
-/// Infers the record of each workspace that lacks one, if its project owns a set. Runs at every start.
-pub(super) async fn infer_missing(context: &Context) -> Result<(), store::Error> {
-    let store = &context.store;
-    let sets: Vec<Object<VariableSet>> = store.all_matching(&ObjectFilter::default()).await?;
-    let owners: HashSet<String> = sets.into_iter().map(|set| set.parent).collect();
+/// Concurrent writes share disk syncs.
+const INFERRED_AT_ONCE: usize = 16;
+
+/// Infers the record of each workspace that has resources, and lacks one.
+pub(super) async fn infer_all(store: &Store) -> Result<(), store::Error> {
     let mut workspaces = store.workspaces().await?;
-    workspaces.retain(|one| one.origin == Origin::ConfigFile && owners.contains(&one.project.to_string()));
-    if workspaces.is_empty() {
-        return Ok(());
-    }
     let baselines = store.baselines(&Vec::from_iter(workspaces.iter().map(|one| one.id))).await?;
     workspaces.retain(|one| {
         let baseline = baselines.get(&one.id).map(|standing| &standing.baseline);
-        baseline.is_some_and(|baseline| baseline.state.has_resources && baseline.team_values.is_unknown())
+        one.origin == Origin::ConfigFile
+            && baseline
+                .is_some_and(|baseline| baseline.state.has_resources && baseline.team_values.is_unknown())
     });
-    for workspace in &workspaces {
-        match context.settings.of(workspace).await {
-            Ok(Some(settings)) => {
-                let basis = Basis { team_values: settings.team_values, ..Basis::default() };
-                store.initialize_baseline(workspace.id, basis).await?;
-            }
-            Ok(None) => {}
-            Err(error) if error.is_transient() => return Err(error),
-            Err(error) => {
-                tracing::warn!(%error, workspace = %workspace.name, "cannot read the team's variables")
-            }
+    let work = Vec::from_iter(workspaces.iter().map(|one| infer(store, one)));
+    stream::iter(work).buffer_unordered(INFERRED_AT_ONCE).try_collect().await
+}
+
+/// The config file may have changed together with the release, so none of its overrides counts.
+async fn infer(store: &Store, workspace: &Workspace) -> Result<(), store::Error> {
+    let sets = match store.variable_sets_of(workspace).await {
+        Ok(sets) => sets,
+        Err(error) if error.is_transient() => return Err(error),
+        Err(error) => {
+            tracing::warn!(%error, workspace = %workspace.name, "cannot read the team's variables");
+            return Ok(());
         }
-    }
-    Ok(())
+    };
+    let stored = StoredVariables { own: Vec::new(), sets, ignored: Vec::new() };
+    let team_values = team_values::of(workspace, &stored, &Settings::default());
+    store.initialize_baseline(workspace.id, Basis { team_values, ..Basis::default() }).await
 }

@@ -15,5 +15,5 @@ pub(crate) mod running;
 pub(crate) mod settings;
 mod stored_variables;
 pub(crate) mod sync;
-mod team_values;
+pub(crate) mod team_values;
 pub(crate) mod team_variables;

@@ -93,7 +93,9 @@ impl WorkspaceSettings {
         for file in block.command_options.var_files.iter().rev() {
             let place = format!("{} (variable file {file})", config.short_location(&block.defined_at));
             let text = self.read_file(config, block, commit, file).await.unwrap_or_default();
-            names_in(&text).iter().for_each(|name| all.add(VariableCategory::Terraform, name, &place));
+            source_fetch::assigned_in(&text)
+                .iter()
+                .for_each(|name| all.add(VariableCategory::Terraform, name, &place));
         }
     }
 
@@ -158,16 +160,4 @@ fn normalized(path: &Path) -> Option<PathBuf> {
         }
     }
     Some(plain)
-}
-
-/// The variables that a `.tfvars` or `.tfvars.json` file sets.
-fn names_in(text: &str) -> Vec<String> {
-    let text = text.trim_start_matches('\u{feff}');
-    if let Ok(values) = serde_json::from_str::<serde_json::Map<_, _>>(text) {
-        return values.into_iter().map(|(name, _)| name).collect();
-    }
-    let names = |document: hcl_reader::Document<'_>| {
-        document.body.attributes.iter().map(|attribute| attribute.name.as_str().to_owned()).collect()
-    };
-    hcl_reader::parse(text, text.len()).map(names).unwrap_or_default()
 }

@@ -3,13 +3,15 @@
 use std::collections::HashMap;
 
 use lifecycle::team_values::{Effect, Group, TeamValues, TeamVariable};
+use runner::run_files::read_json;
+use source_fetch::FetchReport;
 use store::{Object, Origin, Run, Settings, Variable, VariableCategory, Workspace};
 
 use super::running::WorkspaceSettings;
-use super::team_variables::{Ignored, Slot, StoredVariables};
+use super::team_variables::{FileVariables, Ignored, Slot, StoredVariables};
 
 /// The record for a run with these settings, without regard to the contents of variable files.
-pub(super) fn of(workspace: &Workspace, stored: &StoredVariables, settings: &Settings) -> TeamValues {
+pub(crate) fn of(workspace: &Workspace, stored: &StoredVariables, settings: &Settings) -> TeamValues {
     if workspace.origin != Origin::ConfigFile {
         return TeamValues::default();
     }
@@ -57,8 +59,7 @@ impl WorkspaceSettings {
         if !has_values || settings.command_options.var_files.is_empty() {
             return Ok(all);
         }
-        let files =
-            self.in_variable_files(&self.store.workspace(run.workspace).await?, run.pinned_key()).await;
+        let files = self.in_variable_files_of(run).await?;
         let groups =
             [(VariableCategory::Terraform, &mut all.inputs), (VariableCategory::Env, &mut all.environment)];
         for (category, group) in groups {
@@ -68,6 +69,21 @@ impl WorkspaceSettings {
                 }
             }
         }
+        Ok(all)
+    }
+
+    /// What the files that the run has fetched set. A run that has no files, yet or any longer, is judged by its source.
+    async fn in_variable_files_of(&self, run: &Run) -> Result<FileVariables, store::Error> {
+        let Ok(Some(report)) = read_json::<FetchReport>(&self.runner.run_dir(run.id).fetch_report()) else {
+            return Ok(self
+                .in_variable_files(&self.store.workspace(run.workspace).await?, run.pinned_key())
+                .await);
+        };
+        let mut all = FileVariables::default();
+        report
+            .in_var_files
+            .iter()
+            .for_each(|name| all.add(VariableCategory::Terraform, name, "a variable file"));
         Ok(all)
     }
 }

@@ -26,6 +26,7 @@ fn accepts_documented_request_format() {
     let report: FetchReport = serde_json::from_slice(&fs::read(place.path("report.json")).unwrap()).unwrap();
     let expected = FetchReport {
         unit: None,
+        in_var_files: Default::default(),
         variables: Default::default(),
         git_ref: None,
         format: FORMAT,

@@ -38,6 +38,10 @@ pub enum UpgradeStep {
     AuditFacts = 8,
     /// Records what the stored runs and states have applied.
     Applies = 9,
+    /// Records which values of its project's sets each workspace had.
+    TeamValues = 10,
+    /// Gives each user the last use of their tokens.
+    UserActivity = 11,
 }
 
 /// Until these are done, runs may be unreadable.

@@ -391,6 +391,7 @@ fn take(run: RunId, request: &FetchRequest, outside: &mut Outside) -> i32 {
     let commit = code.commit().filter(|_| matches!(request.source, Source::Git { .. }));
     let report = FetchReport {
         unit: None,
+        in_var_files: Default::default(),
         format: source_fetch::FORMAT,
         root,
         commit: commit.map(|commit| source_fetch::Commit { sha: commit.hash(), message: None, author: None }),
