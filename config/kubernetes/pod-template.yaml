@@ -8,8 +8,7 @@ metadata:
     app.kubernetes.io/name: signalbox-run
 spec:
   containers:
-  - args:
-    - --provider-cache-size=0
+  - args: []
     image: registry.example.com/signalbox:0.1.0
     imagePullPolicy: IfNotPresent
     name: agent

@@ -8,6 +8,8 @@ import pytest
 import trustme
 
 from harness.kubernetes import CORE, JOBS, MANIFESTS, NAMESPACE, Cluster, Node, template_sharing_tmp
+from harness.schema_cache import FILLED, USED, assert_served
+from harness.tools import PACKED, filesystem_mirror
 from harness.util import TIMEOUT_SECONDS, execute, wait_for
 
 TEMPLATE = template_sharing_tmp()
@@ -194,8 +196,37 @@ def test_an_unschedulable_pod(configure, daemon, cluster):
     is_removed(cluster, run)
 
 
+def apply_in_pods(daemon, node, files, **settings):
+    """Applies a configuration with providers, and checks that no pod has filled a cache."""
+    node.terraformrc(filesystem_mirror(PACKED))
+    daemon.workspace("app", files, agent_pool="cluster", **settings)
+    daemon.start()
+    run = daemon.run("app", "--auto-apply")
+    for stage in ("plan", "apply"):
+        node.pod(run, stage).start().finish()
+        disk = node.directory / "disk"
+        assert (disk / "agent.key").exists()
+        assert not {"providers", "modules"} & {path.name for path in disk.rglob("*")}
+    return run.expect("Applied")
+
+
+def test_a_pod_fills_no_cache(configure, daemon, node):
+    log = apply_in_pods(configure(), node, {"main.tf": 'resource "random_pet" "this" {}'}).log()
+    assert log.count("- Fetching registry.terraform.io/hashicorp/random") == 2
+    assert "- Testing this engine" not in log
+
+
+@pytest.mark.slow
+def test_a_pod_reads_the_schemas_of_a_large_provider(configure, daemon, node, moto):
+    files = {"main.tf": moto.provider() + 'resource "aws_sns_topic" "this" { name = "topic" }'}
+    run = apply_in_pods(configure(), node, files, environment=moto.env)
+    assert_served(run)
+    assert [run.log().count(line) for line in (FILLED, USED)] == [2, 2]
+    assert moto.client("sns").list_topics()["Topics"]
+
+
 def test_a_pod_that_does_not_start(configure, daemon, cluster, node):
-    configure(TEMPLATE.replace("--provider-cache-size", "--misspelled")).start()
+    configure(TEMPLATE.replace("--writable-path", "--misspelled")).start()
     run = daemon.run("app")
     evicted = node.pod(run, "plan")
     evicted.report("Pending", {"waiting": {"reason": "ImagePullBackOff"}})

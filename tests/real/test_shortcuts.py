@@ -107,6 +107,25 @@ def test_the_warning_about_fast_init_is_accepted_and_hidden(daemon, tmp_path):
     assert "address argument is required" in daemon.run("broken").expect("Plan Errored").show()["error"]
 
 
+# The file of variables is not flushed, so a power failure can leave it empty.
+@pytest.mark.parametrize("is_damaged", [False, True])
+def test_the_state_after_an_apply_is_read_without_hashing_providers(daemon, tmp_path, scratch, is_damaged):
+    tells = 'if [ "$1 $TELLS" = "state 1" ]; then echo "Pull ${TF_REATTACH_PROVIDERS:+skips }hashes" >&2; fi'
+    files = PET | {
+        "backend.tf": f'terraform {{\nbackend "local" {{ path = "{scratch}/state" }}\n}}\n',
+        "outputs.tf": 'output "name" { value = random_pet.this.id }\n',
+    }
+    daemon.workspace("external", files, environment={"TELLS": "1"})
+    apply_with(daemon, future_engine(tmp_path, tells))
+    run = daemon.run("external").expect("Needs Confirmation")
+    (variables,) = (daemon.data_dir / "runs" / run.id).glob("*/init-environment.json")
+    if is_damaged:
+        variables.write_text("")
+
+    assert ("Pull hashes" if is_damaged else "Pull skips hashes") in run.confirm().expect("Applied").log()
+    assert daemon.outputs("external")["name"]
+
+
 def test_a_cancel_reaches_a_fast_init(daemon, tmp_path):
     wait = "trap 'echo Interrupted.; exit 1' INT; echo Waiting.; while :; do sleep 0.1; done"
     daemon.workspace("slow", PET, environment={"WAITS": "1"})
@@ -124,6 +143,11 @@ def test_a_cancel_reaches_a_fast_init(daemon, tmp_path):
             'if grep -qs dev_overrides "$TF_CLI_CONFIG_FILE"; then echo {}; exit; fi',
             "not fast show, because its plan differs",
             id="another result",
+        ),
+        pytest.param(
+            'if [ "$1 ${TF_REATTACH_PROVIDERS:+set}" = "state set" ]; then echo Note; fi',
+            "not fast init, because it prints another state",
+            id="another state",
         ),
         pytest.param(
             'if [ "$1" = plan ]; then for file in .terraform/providers/*/*/aws/*/*/*_v*; do '

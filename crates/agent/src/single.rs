@@ -23,7 +23,7 @@ pub async fn run_single(
     mut stop: mpsc::Receiver<()>,
 ) -> Result<(), Error> {
     let (shared, poll, on_disk) = open(options)?;
-    let shared = Arc::new(shared);
+    let shared = Arc::new(Shared { runner: shared.runner.for_single_job(), ..shared });
     // A persistent volume may also hold the claims of earlier pods.
     let ticket = match on_disk.iter().copied().find(|ticket| shared.token.contains(&format!(".{ticket}."))) {
         // The container restarted the agent after a crash.

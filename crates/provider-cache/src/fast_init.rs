@@ -2,7 +2,8 @@
 //!
 //! `init` reads every installed package twice, which takes seconds for a large provider. It skips the providers in
 //! `TF_REATTACH_PROVIDERS`, retains their lock file entries, and does not connect to them. `plan` and `apply` run without
-//! the variable, so they still verify each package and its version against the lock file.
+//! the variable, so they still verify each package and its version against the lock file. `state pull` gets it too: it would
+//! hash every package, although it starts none.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};

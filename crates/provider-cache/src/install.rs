@@ -31,13 +31,15 @@ pub fn run_install(request: &Path) -> ExitCode {
 /// If the run's own files cannot be written. Any other problem is logged and left to `terraform init`.
 pub fn install(request: &InstallRequest, log: &(dyn Fn(&str) + Sync)) -> Result<(), Error> {
     let log = |line: &str| log(&text::escaped(line));
-    for stale in [
+    // A power failure may have damaged what an earlier attempt has left, because that was not flushed.
+    let unflushed = request.is_single_use.then(|| request.cache_dir.clone());
+    for stale in unflushed.into_iter().chain([
         fast_init::init_environment_file(&request.packages_dir),
         fast_show::show_environment_file(&request.packages_dir),
         plain_sockets::plain_sockets_file(&request.packages_dir),
         needless_init::needless_init_marker(&request.packages_dir),
         schemas::schemas_directory(&request.packages_dir),
-    ] {
+    ]) {
         files::remove_tree(&stale).map_err(Error::file("remove", &stale))?;
     }
     let bypass = |reason: Bypass| {

@@ -8,7 +8,7 @@ use schema_cache::Swapped;
 use versions::{Engine, LOCK_FILE, Version};
 
 use crate::address::{Address, default_registry};
-use crate::cache::{self, Entry, Slot};
+use crate::cache::{self, Entry, Flush, Slot};
 use crate::constraint::Constraints;
 use crate::error::{Bypass, Error};
 use crate::lock_file::{LockFile, Locked, Selection};
@@ -20,6 +20,9 @@ use crate::source::{Offer, Source, Sources};
 use crate::{fast_init, fast_show, plain_sockets, schemas, workdir};
 
 const PARALLEL_INSTALLS: usize = 6;
+
+/// From this size, a package's hashes and schemas cost a single stage more than testing the engine and reading the schemas.
+const REPAYS_ONE_STAGE_BYTES: u64 = 512 << 20;
 
 pub(crate) struct Installer<'r> {
     request: &'r InstallRequest,
@@ -67,7 +70,8 @@ impl<'r> Installer<'r> {
             workdir::replace_lock_file(working_dir, &text)
                 .map_err(Error::file("write", Path::new(LOCK_FILE)))?;
         }
-        if !selections.is_empty() {
+        // For a single stage, only the schema cache is worth a test of the engine.
+        if !selections.is_empty() && (!self.request.is_single_use || self.verdict.get().is_some()) {
             self.write_shortcuts(&selections, swapped).map_err(Error::file("write", packages_dir))?;
         }
         if let Err(error) = cache::trim(cache_dir, *max_cache_bytes) {
@@ -82,7 +86,7 @@ impl<'r> Installer<'r> {
         }
         // `show` would lose the user's own overrides, and those may be any program.
         if !self.sources.has_dev_overrides() {
-            let variables = plain_sockets::variables(self.request, &self.requirements);
+            let variables = plain_sockets::variables(self.request, &self.requirements, &self.lock_file);
             plain_sockets::write(&self.request.packages_dir, &variables)?;
             if self.may_use(Shortcut::FastShow).is_ok() {
                 fast_show::write(&self.request.packages_dir, selections, variables)?;
@@ -163,6 +167,9 @@ impl<'r> Installer<'r> {
         let note = if linked { "" } else { " (copied, because a hard link could not be created)" };
         (self.log)(&format!("- Using {title} from the provider cache{note}"));
         let swapped = self.offer_schemas(address, |reader| {
+            if self.request.is_single_use && entry.bytes() < REPAYS_ONE_STAGE_BYTES {
+                return Err(Bypass::new("filling it would take longer than it saves this one stage"));
+            }
             self.may_use(Shortcut::SchemaCache)?;
             schemas::install(self.request, reader, &address.name, &entry, &link, self.log)
         });
@@ -244,7 +251,8 @@ impl<'r> Installer<'r> {
         }
         (self.log)(&format!("- Fetching {title} from {}...", offer.origin));
         (offer.fetch)(&slot.archive())?;
-        let entry = slot.store(&offer.checksums).map_err(failed)?;
+        let flush = if self.request.is_single_use { Flush::Skip } else { Flush::Wait };
+        let entry = slot.store(&offer.checksums, flush).map_err(failed)?;
         if offer.identity.is_some() {
             slot.write_receipt(&entry).map_err(failed)?;
         }

@@ -8,6 +8,7 @@ use std::{fs, io};
 use cli_config::Environment;
 
 use crate::address::default_registry;
+use crate::lock_file::LockFile;
 use crate::request::InstallRequest;
 use crate::requirements::Requirements;
 
@@ -19,10 +20,16 @@ pub fn plain_sockets_file(packages_dir: &Path) -> PathBuf {
     packages_dir.join("plain-sockets.json")
 }
 
-/// Only HashiCorp's providers are all built on its plugin library. One in another language may insist on TLS.
-pub(crate) fn variables(request: &InstallRequest, requirements: &Requirements) -> Environment {
-    let registry = default_registry(request.engine);
-    let are_known = requirements.keys().all(|it| it.host == registry && it.namespace == "hashicorp");
+/// Only HashiCorp's providers are all built on its plugin library. One in another language may insist on TLS. The lock file also
+/// names those that only the state still needs.
+pub(crate) fn variables(
+    request: &InstallRequest,
+    requirements: &Requirements,
+    lock_file: &LockFile,
+) -> Environment {
+    let known = format!("{}/hashicorp/", default_registry(request.engine));
+    let mut all = requirements.keys().map(ToString::to_string).chain(lock_file.entries().keys().cloned());
+    let are_known = all.all(|address| address.starts_with(&known));
     let variable = (PLAIN_SOCKETS_VARIABLE.to_owned(), "1".to_owned());
     Environment::from_iter((request.has_private_sockets && are_known).then_some(variable))
 }

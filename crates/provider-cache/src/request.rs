@@ -33,6 +33,9 @@ pub struct InstallRequest {
     pub cache_dir: PathBuf,
     /// The size above which unused packages are evicted.
     pub max_cache_bytes: u64,
+    /// Whether nothing reads the cache after this stage. It is then emptied first, and filled only with what the stage gains from.
+    #[serde(default)]
+    pub is_single_use: bool,
     /// Receives this run's packages. It should be on the same mount as the cache, and read-only to the run.
     pub packages_dir: PathBuf,
     /// Where a provider is asked for its schemas. `None` if the schema cache is off.

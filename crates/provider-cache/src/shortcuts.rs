@@ -18,7 +18,7 @@ const RETEST_AFTER: Duration = Duration::from_hours(1);
 /// A way to save the engine work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Shortcut {
-    /// `init` does not hash the cached providers.
+    /// `init` and `state pull` do not hash the cached providers.
     FastInit,
     /// `show` does not hash them.
     FastShow,

@@ -61,6 +61,8 @@ pub struct Runner {
     /// Whether steps can have their own mounts; probed on first use.
     pub(crate) can_mount: OnceCell<bool>,
     backups: Arc<Finder>,
+    /// Whether the disk disappears after one job.
+    is_single_use: bool,
 }
 
 impl Runner {
@@ -80,7 +82,19 @@ impl Runner {
             backups: Arc::default(),
             workdirs: Workdirs::default(),
             can_mount: OnceCell::new(),
+            is_single_use: false,
         }
+    }
+
+    /// Makes this a runner that caches no download for later jobs.
+    #[must_use]
+    pub fn for_single_job(self) -> Self {
+        Self { is_single_use: true, ..self }
+    }
+
+    /// Whether runs leave their providers and modules to later ones.
+    pub(crate) fn shares_downloads(&self) -> bool {
+        !self.is_single_use && self.settings().provider_cache_bytes.is_some()
     }
 
     /// Replaces the settings for subsequently prepared jobs.

@@ -225,4 +225,4 @@ class Pod:
 def template_sharing_tmp() -> str:
     """The shipped pod template, for tests that meet their runs in /tmp."""
     shipped = (MANIFESTS / "pod-template.yaml").read_text()
-    return shipped.replace("- args:", "- args:\n    - --writable-path=/tmp")
+    return shipped.replace("- args: []", "- args: [--writable-path=/tmp]")

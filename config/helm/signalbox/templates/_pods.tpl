@@ -167,8 +167,7 @@ metadata:
 spec:
   containers:
     - name: agent
-      # A pod's disk lasts for one stage, so a cache would not help.
-      args: {{ prepend .args "--provider-cache-size=0" | toJson }}
+      args: {{ toJson .args }}
   {{- if or $mirror.path $mirror.url }}
       env:
         - { name: TF_CLI_CONFIG_FILE, value: /etc/signalbox/terraformrc }

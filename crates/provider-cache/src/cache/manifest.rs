@@ -17,6 +17,13 @@ const MAX_FILES: usize = 4096;
 const MAX_PATH_DEPTH: usize = 16;
 const BLOCK_BYTES: u64 = 4096;
 
+/// Whether unpacked files must survive a power failure. A slow disk needs longer to write a large provider than a plan takes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Flush {
+    Wait,
+    Skip,
+}
+
 #[derive(Serialize, Deserialize)]
 pub(super) struct Manifest {
     /// The package's files, by relative path.
@@ -32,8 +39,8 @@ pub(super) struct Record {
 }
 
 impl Manifest {
-    /// Unpacks a zip archive into durable, read-only files.
-    pub(super) fn unpack(archive: &Path, into: &Path) -> io::Result<Self> {
+    /// Unpacks a zip archive into read-only files.
+    pub(super) fn unpack(archive: &Path, into: &Path, flush: Flush) -> io::Result<Self> {
         let mut zip = zip::ZipArchive::new(BufReader::with_capacity(1 << 18, File::open(archive)?))?;
         if zip.len() > MAX_FILES {
             return Err(io::Error::other(format!("the package has more than {MAX_FILES} files")));
@@ -55,7 +62,7 @@ impl Manifest {
                 io::Error::other(format!("the package is larger than {}", text::bytes(MAX_UNPACKED_BYTES)))
             })?;
             let mode = if entry.unix_mode().is_some_and(|mode| mode & 0o111 != 0) { 0o555 } else { 0o444 };
-            let record = extract(entry.take(size + 1), &into.join(&name), mode)?;
+            let record = extract(entry.take(size + 1), &into.join(&name), mode, flush)?;
             if record.stamp.size != size {
                 return Err(io::Error::other(format!("the package declares the wrong size for {name:?}")));
             }
@@ -133,12 +140,14 @@ fn is_plain_path(name: &str) -> bool {
         && parts.all(|(depth, part)| depth < MAX_PATH_DEPTH && !matches!(part, "" | "." | ".."))
 }
 
-fn extract(content: impl Read, path: &Path, mode: u32) -> io::Result<Record> {
+fn extract(content: impl Read, path: &Path, mode: u32, flush: Flush) -> io::Result<Record> {
     path.parent().map(fs::create_dir_all).transpose()?;
     let file = File::create_new(path)?;
     let sha256 = copy_hashed(content, &file)?;
     file.set_permissions(fs::Permissions::from_mode(mode))?;
-    file.sync_all()?;
+    if flush == Flush::Wait {
+        file.sync_all()?;
+    }
     Ok(Record { sha256, stamp: file.metadata()?.into() })
 }
 

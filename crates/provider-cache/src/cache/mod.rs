@@ -23,7 +23,7 @@ use std::time::SystemTime;
 use sha2::{Digest as _, Sha256};
 
 use self::manifest::Manifest;
-pub(crate) use self::manifest::h1;
+pub(crate) use self::manifest::{Flush, h1};
 use self::staging::Staging;
 
 const PACKAGES: &str = "packages";
@@ -78,7 +78,7 @@ impl<'c> Slot<'c> {
     }
 
     /// Adds the [archive](Self::archive) to the cache, if it matches one of the source's checksums.
-    pub(crate) fn store(&self, checksums: &[String]) -> io::Result<Entry> {
+    pub(crate) fn store(&self, checksums: &[String], flush: Flush) -> io::Result<Entry> {
         let digest = manifest::sha256(&self.archive())?;
         let (directory, lock) = self.lock_package(&digest)?;
         let verify = |manifest| {
@@ -90,7 +90,7 @@ impl<'c> Slot<'c> {
         } else {
             let staged = lock.join("new");
             fs::create_dir(&staged)?;
-            let manifest = verify(Manifest::unpack(&self.archive(), &staged.join(FILES))?)?;
+            let manifest = verify(Manifest::unpack(&self.archive(), &staged.join(FILES), flush)?)?;
             let mut file = File::create_new(staged.join(MANIFEST))?;
             file.write_all(&serde_json::to_vec(&manifest)?)?;
             file.sync_all()?;
@@ -110,7 +110,7 @@ impl<'c> Slot<'c> {
     /// The hashes of the [archive](Self::archive), if it matches one of the source's checksums. It is not added to the cache.
     pub(crate) fn measure(&self, checksums: &[String]) -> io::Result<Vec<String>> {
         let digest = manifest::sha256(&self.archive())?;
-        let manifest = Manifest::unpack(&self.archive(), &self.staging.join(FILES))?;
+        let manifest = Manifest::unpack(&self.archive(), &self.staging.join(FILES), Flush::Skip)?;
         if !matches(&digest, &manifest, checksums) {
             return Err(io::Error::other("the package does not match its source's checksum"));
         }
@@ -136,6 +136,11 @@ impl Entry {
     /// The hash that the engine computes for the installed package.
     pub(crate) fn h1(&self) -> String {
         self.manifest.h1()
+    }
+
+    /// Its approximate size on disk.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.manifest.bytes()
     }
 
     /// The files as they were when they got that hash.

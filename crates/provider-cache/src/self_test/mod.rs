@@ -58,6 +58,7 @@ fn check(engine: Engine, test: &SelfTest, shortcuts: &[Shortcut], plain: &Outcom
         None if outcome.lock_file != plain.lock_file => "it changes the lock file".to_owned(),
         None if outcome.plan != plain.plan => "its plan differs".to_owned(),
         None if outcome.state != plain.state => "its state differs".to_owned(),
+        None if outcome.pulled != plain.pulled => "it prints another state".to_owned(),
         None if outcome.has_asked_provider && shortcuts.contains(&Shortcut::SchemaCache) => {
             "it asks for the schemas at every start of a provider".to_owned()
         }

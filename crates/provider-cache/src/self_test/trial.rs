@@ -49,6 +49,8 @@ pub(super) struct Outcome {
     pub(super) lock_file: String,
     pub(super) plan: Value,
     pub(super) state: Value,
+    /// What `state pull` prints, if that is JSON.
+    pub(super) pulled: Option<Value>,
     /// Whether the engine has asked a provider itself for its schemas.
     pub(super) has_asked_provider: bool,
 }
@@ -59,6 +61,7 @@ enum Subcommand {
     Plan,
     Show,
     Apply,
+    Pull,
 }
 
 impl Subcommand {
@@ -68,6 +71,7 @@ impl Subcommand {
             Self::Plan => format!("plan -no-color -out={PLAN_FILE}"),
             Self::Show => format!("show -no-color -json {PLAN_FILE}"),
             Self::Apply => format!("apply -no-color {PLAN_FILE}"),
+            Self::Pull => "state pull".to_owned(),
         };
         words.split(' ').map(str::to_owned).collect()
     }
@@ -102,6 +106,7 @@ impl<'t> Trial<'t> {
             scope: ReadScope::default(),
             cache_dir: directory.join("cache"),
             max_cache_bytes: DEFAULT_MAX_CACHE_BYTES,
+            is_single_use: false,
             packages_dir: directory.join("packages"),
             schemas: Some(test.sandbox.clone()),
             shortcuts: Shortcuts::Given(shortcuts.to_vec()),
@@ -152,7 +157,8 @@ impl<'t> Trial<'t> {
         let plan = self.succeed(Subcommand::Plan)?;
         let show = self.succeed(Subcommand::Show)?;
         let apply = self.succeed(Subcommand::Apply)?;
-        let complaints = [&init, &plan, &show, &apply].into_iter().flat_map(|output| {
+        let pull = self.succeed(Subcommand::Pull)?;
+        let complaints = [&init, &plan, &show, &apply, &pull].into_iter().flat_map(|output| {
             // Runs hide the warning that only describes fast init.
             let is_warning = |line: &&str| line.starts_with("Warning:") && *line != quiet_init::WARNING;
             let lines = output.stdout.lines().filter(is_warning).chain(output.stderr.lines());
@@ -164,6 +170,7 @@ impl<'t> Trial<'t> {
             lock_file: read(LOCK_FILE)?,
             plan: comparable(&show.stdout)?,
             state: comparable(&read("terraform.tfstate")?)?,
+            pulled: comparable(&pull.stdout).ok(),
             has_asked_provider: self.path(stand_in::ASKED).exists(),
         })
     }
@@ -224,13 +231,10 @@ impl<'t> Trial<'t> {
     fn wrapper(&self, subcommand: Subcommand) -> Option<Wrapper> {
         let packages_dir = &self.request.packages_dir;
         let purpose = match subcommand {
-            Subcommand::Init => return None,
+            Subcommand::Init | Subcommand::Pull => return None,
             Subcommand::Plan => Purpose::Plan {
-                pull: vec![
-                    self.test.subject.engine.display().to_string(),
-                    "state".to_owned(),
-                    "pull".to_owned(),
-                ],
+                pull: [vec![self.test.subject.engine.display().to_string()], Subcommand::Pull.arguments()]
+                    .concat(),
                 pull_environment: fast_init::init_environment_file(packages_dir),
                 generated: self.path("generated.tf"),
             },
@@ -254,7 +258,9 @@ impl<'t> Trial<'t> {
         ];
         environment.extend(own.map(|(name, value)| (name.to_owned(), value.to_owned())));
         let of_shortcut = match subcommand {
-            Subcommand::Init => Some(fast_init::init_environment_file(&self.request.packages_dir)),
+            Subcommand::Init | Subcommand::Pull => {
+                Some(fast_init::init_environment_file(&self.request.packages_dir))
+            }
             Subcommand::Show => Some(fast_show::show_environment_file(&self.request.packages_dir)),
             Subcommand::Plan | Subcommand::Apply => None,
         };

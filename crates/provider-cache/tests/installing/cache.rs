@@ -28,6 +28,16 @@ fn concurrent_runs_share_one_download() {
 }
 
 #[test]
+fn single_use_cache_trusts_no_earlier_attempt_and_takes_no_shortcut() {
+    let fixture = Fixture::new();
+    let mut run = fixture.run(Via::Registry, &[USES_A]);
+    run.request.is_single_use = true;
+    assert!(run.fetches() && run.fetches());
+    assert!(!provider_cache::init_environment_file(&run.request.packages_dir).exists());
+    assert!(run.terraform("init").unwrap().contains("previously-installed"));
+}
+
+#[test]
 fn replaced_package_is_refetched() {
     let fixture = Fixture::new();
     for content in ["first", "the second"] {

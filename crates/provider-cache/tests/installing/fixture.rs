@@ -152,6 +152,7 @@ impl Fixture {
             working_dir: work,
             cache_dir: self.path("data/cache"),
             max_cache_bytes: provider_cache::DEFAULT_MAX_CACHE_BYTES,
+            is_single_use: false,
             packages_dir: directory.path().join("packages"),
             schemas: None,
             shortcuts: provider_cache::Shortcuts::Given(provider_cache::Shortcut::ALL.into()),

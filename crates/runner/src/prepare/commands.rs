@@ -184,6 +184,7 @@ impl Commands<'_> {
     pub(super) fn pull(&self) -> Step {
         Step {
             stdout: Stdout::File(self.run_dir.pulled_state()),
+            extra_environment: Some(provider_cache::init_environment_file(&self.run_dir.providers())),
             optional: true,
             ..self.command(Subcommand::StatePull, &[])
         }

@@ -30,7 +30,7 @@ pub(super) fn step(
 ) -> Result<Option<Step>, StageError> {
     let access = &plan.setup.access;
     let login = plan.module_login.as_ref().filter(|_| !can_intercept(access));
-    let is_cached = runner.settings().provider_cache_bytes.is_some();
+    let is_cached = runner.shares_downloads();
     if !is_cached && login.is_none() || !is_supported(access, stages) {
         return Ok(None);
     }

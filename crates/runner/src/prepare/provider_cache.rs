@@ -15,9 +15,9 @@ use super::{confinement, environment, schemas};
 use crate::job::JobSpec;
 use crate::machine::{Runner, provider_cache_dir};
 use crate::run_dir::RunDir;
-use crate::run_files::{create_directory, write_private};
+use crate::run_files::{create_directory, read_json, write_private};
 use crate::stage_settings::{Options, StageSettings};
-use crate::steps::PROVIDERS;
+use crate::steps::{INIT, PROVIDERS};
 use crate::terraform::Terraform;
 
 /// Builds the step, or returns `None` if the run does not use the cache.
@@ -59,18 +59,19 @@ pub(super) fn request(
     stages: &StageSettings,
     scope: ReadScope,
 ) -> Option<InstallRequest> {
-    let size = runner.settings().provider_cache_bytes;
+    let is_shared = runner.shares_downloads();
     Some(InstallRequest {
         engine: stages.terraform().engine,
         working_dir: stages.root.clone(),
         cli_config: stages.root.join(stages.environment.get(CLI_CONFIG)?),
         environment: provider_cache::relevant_environment(&stages.environment),
         scope,
-        cache_dir: match size {
-            Some(_) => provider_cache_dir(&runner.data_dir),
-            None => run_dir.root().join("provider-download"),
+        cache_dir: match is_shared {
+            true => provider_cache_dir(&runner.data_dir),
+            false => run_dir.root().join("provider-download"),
         },
-        max_cache_bytes: size.unwrap_or_default(),
+        max_cache_bytes: runner.settings().provider_cache_bytes.unwrap_or_default(),
+        is_single_use: !is_shared,
         packages_dir: run_dir.providers(),
         schemas: schemas::reader(runner, job, run_dir, stages),
         shortcuts: Shortcuts::Earned(self_test(runner, run_dir, stages.terraform()).into()),
@@ -115,11 +116,20 @@ pub(super) fn quiet_init(runner: &Runner, run_dir: &RunDir, stages: &StageSettin
         return;
     }
     let file = provider_cache::init_environment_file(&run_dir.providers());
-    for step in steps.iter_mut().filter(|step| step.extra_environment.as_ref() == Some(&file)) {
+    let inits = steps.iter_mut().filter(|step| step.name.starts_with(INIT));
+    for step in inits.filter(|step| step.extra_environment.as_ref() == Some(&file)) {
         let program = std::mem::replace(&mut step.program, runner.program().to_owned());
         let filter = [QUIET_INIT.to_owned(), file.display().to_string(), program.display().to_string()];
         step.arguments.splice(..0, filter);
     }
+}
+
+/// Removes the plan's variables for `apply` and `state pull` if a power failure has damaged them. Both are only slower without them.
+pub(super) fn drop_damaged_variables(run_dir: &RunDir) -> Result<(), StageError> {
+    let all = [provider_cache::plain_sockets_file, provider_cache::init_environment_file];
+    let all = all.map(|file| file(&run_dir.providers()));
+    let mut damaged = all.iter().filter(|file| read_json::<environment::Environment>(file).is_err());
+    damaged.try_for_each(|file| files::remove(file).map_err(|error| StageError::file("remove", file, &error)))
 }
 
 /// Lets a hook's own `init` install a provider again. The engine would unpack it through the link to the cache's read-only package.
