@@ -16,11 +16,12 @@ from harness.workflow import connect, run_of
 GUIDE = "guides/split-a-root.md"
 (WORKSPACES,) = blocks(GUIDE, "hcl")
 IMPORTED, REMOVED = blocks(GUIDE, "terraform")
-REVIEW, ROLLOUT = blocks(GUIDE, "console")
+REVIEW, ROLLOUT, WARNING = blocks(GUIDE, "console")
 MOVE_STATE, UNLOCK = blocks(GUIDE, "sh")
 BUCKET = IMPORTED.split("import {")[0]
 STAYS = 'resource "terraform_data" "stays" {}\n'
 PET = 'resource "random_pet" "name" {}\n'
+CLAIMED = "destroys-claimed-resource"
 ROOTS = ("storage", "app")
 
 each_backend = pytest.mark.parametrize("backend", ["signalbox", pytest.param("s3", marks=pytest.mark.slow)])
@@ -36,7 +37,7 @@ def backend_file(moto, backend, root):
     return {f"{root}/backend.tf": moto.backend(bucket=STATE_BUCKET, key=root)} if backend == "s3" else {}
 
 
-def start(daemon, forge, moto, files):
+def start(daemon, forge, moto, files, workspaces=WORKSPACES):
     """Applies `app`, and then adds the guide's workspaces. Both have auto-apply."""
     forge.clone.push(files)
     connect(daemon, forge.connection)
@@ -57,7 +58,7 @@ def start(daemon, forge, moto, files):
     daemon.cli("vcs", "sync")
     daemon.apply("app")
     daemon.remove_workspace("app")
-    daemon.extra_config += WORKSPACES
+    daemon.extra_config += workspaces
     daemon.reload()
 
 
@@ -110,6 +111,59 @@ def test_the_guide(daemon, forge, moto, backend):
     split = daemon.cli("change", "undo", str(number), status=1).stderr.split()[-1]
     undo = daemon.cli("change", "undo", split, "--only", "storage", status=None)
     assert "importing resources that existed before" in undo.stdout + undo.stderr
+
+
+def push(daemon, forge, files):
+    commit = forge.clone.reset().push(files)
+    daemon.cli("vcs", "sync")
+    return commit
+
+
+@each_backend
+def test_a_forgotten_removed_block_and_a_revert_destroy_nothing(daemon, forge, moto, backend):
+    app = {"app/main.tf": moto.provider() + STAYS, "app/logs.tf": BUCKET}
+    start(daemon, forge, moto, app | backend_file(moto, backend, "app"))
+
+    files = {"storage/main.tf": moto.provider() + STAYS, "storage/logs.tf": IMPORTED, "app/logs.tf": ""}
+    commit = push(daemon, forge, files | backend_file(moto, backend, "storage"))
+    first_plan = "new-external-state" if backend == "s3" else "first-plan"
+    run_of(daemon, "storage", commit).waits_for(first_plan).confirm()
+    run_of(daemon, "app", commit).waits_for(CLAIMED)
+    follow(daemon, WARNING, 0)
+    run_of(daemon, "app", push(daemon, forge, {"app/logs.tf": REMOVED})).ends("Applied")
+
+    # `app` depends on `storage`, so it cannot plan before that is applied.
+    commit = push(daemon, forge, {"storage/logs.tf": "", "app/logs.tf": BUCKET})
+    revert = run_of(daemon, "storage", commit).waits_for(CLAIMED)
+    assert "aws_s3_bucket.logs, whose code has moved to workspace app" in revert.text()
+    moto.client("s3").head_bucket(Bucket="acme-logs")
+
+
+def test_an_import_counts_before_it_is_planned(daemon, forge, moto):
+    workspaces = """
+    workspace "app" { working_directory = "app" }
+    workspace "storage" {
+      working_directory = "storage"
+      depends_on        = ["app"]
+    }
+    """
+    others = "".join(BUCKET.replace("logs", name) for name in ("cache", "tmp"))
+    app = {"app/main.tf": moto.provider() + STAYS, "app/logs.tf": BUCKET, "app/others.tf": others}
+    start(daemon, forge, moto, app, workspaces)
+
+    # The root `archive` has no workspace, and no one claims the bucket `tmp`.
+    files = {"storage/main.tf": moto.provider(), "storage/logs.tf": IMPORTED, "app/logs.tf": ""}
+    files |= {"archive/main.tf": IMPORTED.replace("logs", "cache"), "app/others.tf": ""}
+    commit = push(daemon, forge, files)
+    shown = " ".join(run_of(daemon, "app", commit).waits_for(CLAIMED).text().split())
+    assert "destroys aws_s3_bucket.logs, for which workspace storage has a new import block" in shown
+    assert "destroys aws_s3_bucket.cache, for which another root has a new import block" in shown
+    run_of(daemon, "storage", commit).waits_for("upstream-unfinished")
+
+    files = {"app/logs.tf": REMOVED, "app/others.tf": REMOVED.replace("logs", "cache")}
+    run_of(daemon, "app", push(daemon, forge, files)).ends("Applied")
+    buckets = {bucket["Name"] for bucket in moto.client("s3").list_buckets()["Buckets"]}
+    assert buckets - {STATE_BUCKET} == {"acme-logs", "acme-cache"}
 
 
 @pytest.mark.slow

@@ -53,6 +53,7 @@ mod revisions;
 mod run_data;
 mod run_tasks;
 mod runs;
+mod search_index;
 mod stage;
 mod stamp_key;
 mod start;

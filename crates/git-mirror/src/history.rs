@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use change_impact::{FileChange, FileVersion};
+use change_impact::{FileChange, FileVersion, is_configuration_file};
 
 use crate::git::{Error, Mirror};
-use crate::trees::{Entry, differences, entries};
+use crate::trees::{Entry, LINK, SUBMODULE, differences, entries};
 
 /// How many commits [`Mirror::log`] returns at most.
 pub const MAX_LOGGED: usize = 2000;
@@ -92,6 +92,28 @@ impl Mirror {
             ])
             .await?;
         Ok(listed.split_terminator('\0').map(str::to_owned).collect())
+    }
+
+    /// The paths and texts of the configuration files that differ between two commits: those of `from`, and those of `to`.
+    pub async fn edited_configuration(
+        &self,
+        from: &str,
+        to: &str,
+    ) -> Result<[Vec<(String, String)>; 2], Error> {
+        let listed =
+            self.text(&["diff-tree", "-r", "-z", "--no-abbrev", "--no-renames", from, to, "--"]).await?;
+        let is_file =
+            |entry: &Entry<'_>| is_configuration_file(entry.path) && ![LINK, SUBMODULE].contains(&entry.mode);
+        let mut sides = [Vec::new(), Vec::new()];
+        for (side, files) in sides.iter_mut().enumerate() {
+            let mut entries =
+                Vec::from_iter(differences(&listed).filter_map(|both| both[side]).filter(is_file));
+            self.add_sizes(&mut entries).await?;
+            let blobs = self.blobs(entries.iter().map(|entry| (entry.object, entry.size)).collect()).await?;
+            let texts = blobs.iter().map(|blob| String::from_utf8_lossy(blob).into_owned());
+            files.extend(entries.iter().map(|entry| entry.path.to_owned()).zip(texts));
+        }
+        Ok(sides)
     }
 
     /// The files that were added, deleted or renamed between two commits.

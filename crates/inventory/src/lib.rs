@@ -1,10 +1,14 @@
-//! Extracts a workspace's resources, providers and modules from its plans, and searches them. Attribute values are
-//! never read.
+//! Extracts a workspace's resources, providers and modules from its plans, and searches them. It also recognizes
+//! one real object in several workspaces. No attribute value leaves this crate, except as a digest.
 
 mod components;
+mod handover;
+mod objects;
 mod query;
 mod resources;
 
 pub use components::Components;
+pub use handover::{File, Handover, handovers};
+pub use objects::{Destroyed, PlannedObjects, is_unique, objects_in_state};
 pub use query::{InvalidQuery, Query};
 pub use resources::{Applied, resources_after};

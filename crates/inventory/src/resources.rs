@@ -1,10 +1,12 @@
-//! Derives the addresses in a state that the daemon cannot read.
+//! Derives the resources in a state that the daemon cannot read.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;
+
+use crate::objects::Identity;
 
 /// How much of a plan was applied.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,6 +40,8 @@ struct Node {
 struct Resource {
     address: String,
     mode: String,
+    r#type: String,
+    values: Option<Identity>,
     previous_address: Option<String>,
     deposed: Option<IgnoredAny>,
     change: Change,
@@ -57,16 +61,25 @@ struct Change {
     importing: Option<IgnoredAny>,
 }
 
-/// The addresses in the state after a run, from the JSON of its plan.
+/// The addresses in the state after a run, from the JSON of its plan. Each has the key of the real object that it had before.
 ///
 /// # Errors
 /// If the input is not a plan.
-pub fn resources_after(json: &mut dyn Read, applied: &Applied) -> serde_json::Result<BTreeSet<String>> {
+pub fn resources_after(
+    json: &mut dyn Read,
+    applied: &Applied,
+    scope: &str,
+) -> serde_json::Result<BTreeMap<String, Option<String>>> {
     let plan: Node = serde_json::from_reader(std::io::BufReader::new(json))?;
-    let (mut addresses, mut nodes) = (BTreeSet::new(), Vec::from_iter(plan.values.map(|state| *state)));
+    let mut resources = BTreeMap::new();
+    let mut nodes = Vec::from_iter(plan.values.map(|state| *state));
     while let Some(node) = nodes.pop() {
-        addresses
-            .extend(node.resources.into_iter().filter(Resource::is_stored).map(|resource| resource.address));
+        for resource in node.resources.into_iter().filter(Resource::is_stored) {
+            let identity = resource.values.filter(|_| resource.deposed.is_none());
+            let key = identity.and_then(|identity| identity.key(scope, &resource.mode, &resource.r#type));
+            let known: &mut Option<String> = resources.entry(resource.address).or_default();
+            *known = known.take().or(key);
+        }
         nodes.extend(node.values.map(|inner| *inner).into_iter().chain(node.child_modules));
     }
     for Resource { address, previous_address, deposed, change, .. } in
@@ -77,20 +90,22 @@ pub fn resources_after(json: &mut dyn Read, applied: &Applied) -> serde_json::Re
             _ if deposed.is_some() => {}
             // The prior state already has the plan's moves and imports.
             Applied::Nothing if previous_address.is_some() || change.importing.is_some() => {
-                addresses.remove(&address);
-                addresses.extend(previous_address);
+                let key = resources.remove(&address).flatten();
+                resources.extend(previous_address.map(|previous| (previous, key)));
             }
             Applied::Nothing => {}
-            Applied::Completely if is_removed => drop(addresses.remove(&address)),
-            Applied::Completely => drop(addresses.insert(address)),
-            Applied::Partly { created, .. } if created.contains(&address) => drop(addresses.insert(address)),
-            Applied::Partly { destroyed, .. } if destroyed.contains(&address) => {
-                addresses.remove(&address);
+            Applied::Completely if is_removed => drop(resources.remove(&address)),
+            Applied::Partly { created, destroyed } if !created.contains(&address) => {
+                if destroyed.contains(&address) {
+                    resources.remove(&address);
+                }
             }
-            Applied::Partly { .. } => {}
+            Applied::Completely | Applied::Partly { .. } => {
+                resources.entry(address).or_default();
+            }
         }
     }
-    Ok(addresses)
+    Ok(resources)
 }
 
 #[cfg(test)]
@@ -108,7 +123,9 @@ mod tests {
                 {"address": "new", "change": {"actions": ["create"]}},
                 {"address": "to", "previous_address": "from", "change": {"actions": ["no-op"]}},
                 {"address": "to", "deposed": "1", "change": {"actions": ["delete"]}}]}"#;
-        let after = |applied| Vec::from_iter(resources_after(&mut plan.as_bytes(), &applied).unwrap());
+        let after = |applied| {
+            Vec::from_iter(resources_after(&mut plan.as_bytes(), &applied, "").unwrap().into_keys())
+        };
         assert_eq!(after(Applied::Nothing), ["from", "gone"]);
         let set = |addresses: &[&str]| addresses.iter().map(|&one| one.to_owned()).collect();
         let partly =
@@ -116,5 +133,25 @@ mod tests {
         assert_eq!(after(partly(&[], &[])), ["gone", "to"]);
         assert_eq!(after(partly(&["new"], &["gone"])), ["new", "to"]);
         assert_eq!(after(Applied::Completely), ["new", "to"]);
+    }
+
+    #[test]
+    fn import_has_its_key_once_it_is_applied() {
+        let plan = r#"{
+            "prior_state": {"values": {"root_module": {"resources": [
+                {"address": "a.b", "mode": "managed", "type": "a", "values": {"id": "logs"}}]}}},
+            "resource_changes": [{"address": "a.b", "mode": "managed", "type": "a",
+                "change": {"actions": ["no-op"], "importing": {}, "before": {"id": "logs"}}}]}"#;
+        let keys = |applied| {
+            BTreeSet::from_iter(
+                resources_after(&mut plan.as_bytes(), &applied, "").unwrap().into_values().flatten(),
+            )
+        };
+        assert!(keys(Applied::Nothing).is_empty());
+        assert_eq!(
+            keys(Applied::Completely),
+            crate::PlannedObjects::read(&mut plan.as_bytes(), "").unwrap().imported
+        );
+        assert_eq!(keys(Applied::Completely).len(), 1);
     }
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::branch::AppliedCode;
+use crate::claims::Destruction;
 use crate::evidence::MergedPullRequest;
 use crate::fingerprints::describe_changes;
 pub use crate::fingerprints::{Fingerprints, Values};
@@ -76,6 +77,9 @@ pub struct Basis {
     /// For an undo, the other changes that it takes back.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub also_undoes: Vec<String>,
+    /// The real objects that the plan destroys, and the claims to them when it ended. Releases up to format 7 did not record them.
+    #[serde(skip_serializing_if = "Destruction::is_empty")]
+    pub destruction: Destruction,
     /// The result of [`Baseline::hazard`] when the plan ended, for display.
     pub hazard: Option<Hazard>,
     /// The workspace's flags when the plan ended. The plan shows them even after they have ended.
@@ -245,10 +249,15 @@ impl Baseline {
     /// Records a plan of the whole configuration that was applied.
     pub fn accept(&mut self, basis: Option<&Basis>) {
         self.separate_states.extend(basis.iter().flat_map(|basis| basis.shared_with.keys().cloned()));
-        if let Some(basis) = basis {
+        self.adopt_team_values(basis);
+        self.adopt(basis);
+    }
+
+    /// A plan that has waited through an upgrade has no record, and leaves the inferred one in place.
+    fn adopt_team_values(&mut self, basis: Option<&Basis>) {
+        if let Some(basis) = basis.filter(|basis| !basis.team_values.is_unknown()) {
             self.team_values = basis.team_values.clone();
         }
-        self.adopt(basis);
     }
 
     fn adopt(&mut self, basis: Option<&Basis>) {
@@ -265,9 +274,7 @@ impl Baseline {
     /// repository has chosen, and does not show that another workspace's state is separate. Nor does it accept a shift of a
     /// team's value, which only later code may use.
     pub fn accept_empty(&mut self, basis: Option<&Basis>) {
-        if let Some(basis) = basis.filter(|basis| !self.has_team_shifts(basis)) {
-            self.team_values = basis.team_values.clone();
-        }
+        self.adopt_team_values(basis.filter(|basis| !self.has_team_shifts(basis)));
         let is_changed = |hazard| matches!(hazard, Hazard::SourceChanged | Hazard::LocationChanged);
         if !(basis.is_some_and(|basis| basis.is_discovered && !basis.accepts_new_state)
             && self.hazards(basis).any(is_changed))

@@ -172,6 +172,8 @@ catalog! {
             "Discard the run and restore the newest state. If it was restored on purpose, use `signalbox run confirm {run}`.";
         SharedState: "shared-state", User, "another workspace may use the same state, under another name",
             "Discard the run, and give each workspace its own state. If the states are separate, as after copying one, use `signalbox run confirm {run}`.";
+        Claimed: "destroys-claimed-resource", User, "the plan destroys a resource that another workspace manages or takes over",
+            "To keep the resource, push a `removed` block with `destroy = false`, and import it in the other workspace. To destroy it, use `signalbox run confirm {run}`.";
         TeamValuesChanged: "team-values-changed", User, "a team's value stopped or started to apply, although no one edited it",
             "If that is intended, use `signalbox run confirm {run}`. Otherwise correct the config file or the variable, and use `signalbox run replan {run}`.";
         FirstPlan: "first-plan", User, "no plan of the workspace was empty or confirmed yet",

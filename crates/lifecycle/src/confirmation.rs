@@ -5,6 +5,7 @@ use std::fmt;
 use crate::Refresh;
 use crate::baseline::{Basis, Hazard};
 use crate::catalog::ReasonKind;
+use crate::claims::{Claim, Ground};
 use crate::doubts::{Setback, Suspicion};
 use crate::flag::Flag;
 use crate::requirement::Tally;
@@ -28,6 +29,8 @@ pub enum Reason {
     UpstreamFlag(String, Box<Flag>),
     /// With the old and new values of the settings that cause it.
     Hazard(Hazard, Vec<String>),
+    /// With the other workspace's name.
+    Claimed(String, Box<Claim>),
     FirstPlan,
     /// With the upstream workspace's name.
     UpstreamDoubt(String, Suspicion),
@@ -96,6 +99,7 @@ impl ReasonKind {
             | Self::UnrelatedState
             | Self::OlderState
             | Self::SharedState
+            | Self::Claimed
             | Self::TeamValuesChanged
             | Self::FirstPlan
             | Self::UpstreamDoubt
@@ -135,6 +139,7 @@ impl Reason {
             Self::Hazard(Hazard::OlderState, _) => ReasonKind::OlderState,
             Self::Hazard(Hazard::SharedState, _) => ReasonKind::SharedState,
             Self::Hazard(Hazard::TeamValuesChanged, _) => ReasonKind::TeamValuesChanged,
+            Self::Claimed(..) => ReasonKind::Claimed,
             Self::FirstPlan => ReasonKind::FirstPlan,
             Self::NewExternalState => ReasonKind::NewExternalState,
             Self::NotReviewed => ReasonKind::NotReviewed,
@@ -168,6 +173,7 @@ impl Reason {
             Self::Flag(flag) => return flag.key(),
             Self::UpstreamFlag(_, flag) => flag.key(),
             Self::UpstreamDoubt(_, Suspicion { run, .. }) => run.to_string(),
+            Self::Claimed(_, claim) => claim.addresses.join(" "),
             Self::NewerCommit(sha) => sha.clone(),
             Self::VariablesChanged(names) | Self::FreezeLifted(names) | Self::AlsoUndoes(names) => {
                 names.join(" ")
@@ -180,7 +186,7 @@ impl Reason {
     /// Its text for a timeline, whose readers may not be allowed to see other workspaces.
     pub fn for_any_reader(&self) -> String {
         match self {
-            Self::UpstreamFlag(..) | Self::UpstreamDoubt(..) | Self::Dependents(_) => {
+            Self::UpstreamFlag(..) | Self::UpstreamDoubt(..) | Self::Dependents(_) | Self::Claimed(..) => {
                 self.kind().description().summary.to_owned()
             }
             _ => self.to_string(),
@@ -196,6 +202,8 @@ impl Reason {
             | Self::UpstreamDoubt(..)
             | Self::UpstreamFlag(..)
             | Self::Commit(Objection::Rollback | Objection::Unreviewed) => true,
+            // Once the other workspace has applied the block, only its history shows where that came from.
+            Self::Claimed(_, claim) => matches!(claim.ground, Ground::MovedBlock),
             // These say nothing about the changes.
             Self::Off
             | Self::SavedPlan
@@ -222,8 +230,11 @@ impl Reason {
         }
     }
 
-    /// Whether it is a flag that was raised after the plan with this basis had ended.
-    pub fn is_flag_since(&self, basis: &Basis) -> bool {
+    /// Whether it is a flag or a claim that arose after the plan with this basis had ended.
+    pub fn arose_since(&self, basis: &Basis) -> bool {
+        if let Self::Claimed(_, claim) = self {
+            return !basis.destruction.claims.contains(claim);
+        }
         let (Self::Flag(flag) | Self::UpstreamFlag(_, flag)) = self else { return false };
         let mut known = basis.flags.iter().chain(basis.upstream_flags.iter().map(|upstream| &upstream.flag));
         !known.any(|old| old.key() == flag.key())
@@ -253,6 +264,7 @@ impl fmt::Display for Reason {
             Self::UpstreamFlag(workspace, flag) => return f.write_str(&flag.warning_downstream_of(workspace)),
             Self::Hazard(hazard, changes) if changes.is_empty() => return hazard.fmt(f),
             Self::Hazard(hazard, changes) => return write!(f, "{hazard} ({})", changes.join("; ")),
+            Self::Claimed(workspace, claim) => return f.write_str(&claim.warning(workspace)),
             Self::FirstPlan => "this is the workspace's first plan",
             Self::NewExternalState => {
                 "the workspace's first plan found an empty state, as a wrong state key would"

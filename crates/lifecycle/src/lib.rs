@@ -37,6 +37,7 @@ pub mod baseline;
 pub mod branch;
 pub mod catalog;
 mod cause;
+pub mod claims;
 pub mod cli_args;
 mod command_options;
 pub mod confirmation;

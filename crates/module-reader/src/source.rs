@@ -28,6 +28,11 @@ impl<'t> Source<'t> {
         to_native(name, text, member).map(Self).map_err(|error| error.to_string())
     }
 
+    /// The text that the spans of [`Self::body`] refer to.
+    pub fn text(&self) -> &str {
+        &self.0
+    }
+
     /// Parses the blocks and literals. Other expressions are skipped, so that newer syntax is accepted.
     ///
     /// # Errors

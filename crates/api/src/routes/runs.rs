@@ -111,7 +111,7 @@ async fn confirm(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accep
     let basis = on.run.basis().cloned().unwrap_or_default();
     let (client, is_refused): (_, fn(&Reason, &Basis) -> bool) = match source(&request.headers) {
         REMOTE_BACKEND => ("backend \"remote\"", |reason, _| reason.kind().force() == Force::Always),
-        CLOUD_BLOCK => ("Terraform", |reason, basis| reason.is_new_input() || reason.is_flag_since(basis)),
+        CLOUD_BLOCK => ("Terraform", |reason, basis| reason.is_new_input() || reason.arose_since(basis)),
         _ => return act(on, request, RunAction::Apply).await,
     };
     let readiness = on.reader.readiness(&on.run, &on.workspace).await?;

@@ -27,9 +27,10 @@ use crate::actors::supervise::{Children, Exhausted, Policy, stop_children};
 use crate::capacity::slot_limits;
 use crate::context::Context;
 use crate::fault;
+use crate::search_index;
 use crate::upkeep::leftovers::{clean_up_after_final_runs, retry_cleanups};
 use crate::upkeep::retention::sweep;
-use crate::upkeep::{search_index, token_uses};
+use crate::upkeep::token_uses;
 use crate::workspaces::sync::revisit;
 
 /// Supervises one actor per workspace with unfinished runs, and owns the execution slots.
@@ -230,7 +231,7 @@ impl WorkspacesState {
             if self.context.upkeep.sweeps {
                 let context = self.context.clone();
                 async_util::spawn(async move {
-                    for workspace in search_index::update(&context).await {
+                    for workspace in search_index::update(&context).await.unwrap_or_default() {
                         crate::upkeep::resource_history::update(&context, workspace).await;
                     }
                 });

@@ -3,7 +3,7 @@
 use authz::Principal;
 use lifecycle::confirmation::Reason;
 use lifecycle::consent::Decision;
-use lifecycle::readiness::Readiness;
+use lifecycle::readiness::{HIDDEN, Readiness};
 use lifecycle::{Consent, Event, Facts, Rule, State, step};
 use store::{PlanSummary, Run, Workspace};
 
@@ -62,6 +62,12 @@ impl Context {
         reasons.retain(|reason| {
             reason.is_unexpected() || *reason == Reason::Off && run.facts.consent != Consent::None
         });
+        // The log's readers may see fewer workspaces than the run's creator.
+        for reason in &mut reasons {
+            if let Reason::Claimed(name, _) = reason {
+                HIDDEN.clone_into(name);
+            }
+        }
         let id = run.id.to_string();
         let remedy = reasons.first().map(|reason| reason.kind().description().remedy(&id, &workspace.name));
         let mut reasons: Vec<_> = reasons.iter().map(ToString::to_string).collect();

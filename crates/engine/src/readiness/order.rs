@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use authz::Principal;
 use lifecycle::access::Action;
+use lifecycle::claims::Claim;
 use lifecycle::doubts::{Code, Doubts};
 use lifecycle::flag::Flag;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::readiness::{Relations, Tracking};
+use lifecycle::readiness::{HIDDEN, Relations, Tracking};
 use lifecycle::rollout::{self, Blocker, OrderedRun};
 use lifecycle::{State, inputs};
 use store::{PlanSummary, Run, Visibility, Waiver, Workspace};
@@ -35,7 +36,7 @@ struct Names(HashSet<WorkspaceId>);
 
 impl Names {
     fn of(&self, id: WorkspaceId, name: &str) -> String {
-        if self.0.contains(&id) { lifecycle::readiness::HIDDEN } else { name }.to_owned()
+        if self.0.contains(&id) { HIDDEN } else { name }.to_owned()
     }
 }
 
@@ -79,7 +80,10 @@ impl Context {
         }
         let read = planned.iter().flat_map(|one| &one.plan.inputs).map(|input| input.workspace);
         let of_pending = Vec::from_iter(before.iter().flatten().copied().collect::<HashSet<_>>());
-        let of_planned = Vec::from_iter(around.iter().flatten().copied().chain(read).collect::<HashSet<_>>());
+        let claims = self.claims(planned).await?;
+        let claimants = claims.iter().filter_map(|(_, claim)| claim.workspace);
+        let of_planned = around.iter().flatten().copied().chain(read).chain(claimants);
+        let of_planned = Vec::from_iter(of_planned.collect::<HashSet<_>>());
         let mut progress = self.store.progress(&of_pending).await?;
         for (id, upstream) in progress.iter_mut().filter(|(_, upstream)| upstream.unproven_since.is_some()) {
             // The push that adds a root gets its run only after the root has appeared.
@@ -96,6 +100,11 @@ impl Context {
         for (run, flags) in flags {
             let named = flags.into_iter().map(|(one, name)| (names.of(one.workspace, &name), one.flag));
             found.entry(run).or_default().flags = named.collect();
+        }
+        for (run, claim) in claims {
+            let other = claim.workspace.and_then(|id| standings.get(&id));
+            let name = other.map_or_else(|| HIDDEN.to_owned(), |other| names.of(other.id, &other.name));
+            found.entry(run).or_default().claims.push((name, claim));
         }
 
         for (run, ids) in pending.iter().zip(before) {
@@ -141,6 +150,22 @@ impl Context {
             relations.flags.retain(|(_, flag)| !was_named(flag));
         }
         Ok(found)
+    }
+
+    /// The claims that these plans were made under, and those of later imports. A plan that destroys nothing costs no query.
+    async fn claims(&self, planned: &[Planned<'_>]) -> Result<Vec<(RunId, Claim)>, store::Error> {
+        let examined = planned.iter().filter(|one| one.needs_reasons);
+        let destructions = examined.filter_map(|one| Some((one.run, &one.plan.basis.as_ref()?.destruction)));
+        let destructions = Vec::from_iter(destructions.filter(|(_, destruction)| !destruction.is_empty()));
+        let mut claims = Vec::new();
+        let Some(since) = destructions.iter().map(|(run, _)| run.created_at).min() else { return Ok(claims) };
+        let imports = self.store.imports(Some(since)).await?;
+        for (run, destruction) in destructions {
+            let mut destruction = destruction.clone();
+            destruction.add_imports(run.workspace, run.created_at, &imports);
+            claims.extend(destruction.claims.into_iter().map(|claim| (run.id, claim)));
+        }
+        Ok(claims)
     }
 
     /// The units that still depend on a workspace whose directory was deleted.

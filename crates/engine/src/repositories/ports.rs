@@ -84,6 +84,14 @@ pub trait Git: Send + Sync {
     async fn subject(&self, commit: &str) -> Result<String, git_mirror::Error>;
     /// See [`Mirror::changed_paths`].
     async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, git_mirror::Error>;
+    /// See [`Mirror::edited_configuration`].
+    async fn edited_configuration(
+        &self,
+        _from: &str,
+        _to: &str,
+    ) -> Result<[Vec<(String, String)>; 2], git_mirror::Error> {
+        Ok(Default::default())
+    }
     /// See [`Mirror::merge_base`].
     async fn merge_base(&self, one: &str, other: &str) -> Option<String>;
     /// See [`Mirror::merge`].
@@ -181,6 +189,14 @@ impl Git for Mirror {
 
     async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, git_mirror::Error> {
         Self::changed_paths(self, from, to).await
+    }
+
+    async fn edited_configuration(
+        &self,
+        from: &str,
+        to: &str,
+    ) -> Result<[Vec<(String, String)>; 2], git_mirror::Error> {
+        Self::edited_configuration(self, from, to).await
     }
 
     async fn merge_base(&self, one: &str, other: &str) -> Option<String> {

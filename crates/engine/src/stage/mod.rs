@@ -8,6 +8,7 @@ mod apply;
 mod basis;
 mod changed_versions;
 pub(crate) mod checkouts;
+mod claims;
 mod conclusion;
 mod configuration;
 mod diagnostic;

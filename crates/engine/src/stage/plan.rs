@@ -15,8 +15,8 @@ use super::diagnostic::append_module_advice;
 use super::plan_files::{Plan, make_durable, read_plan};
 use super::reviewed;
 use super::{
-    ancestry, basis, changed_versions, inputs, provenance, stale_states, state_encryption, upgrade_report,
-    verify,
+    ancestry, basis, changed_versions, claims, inputs, provenance, stale_states, state_encryption,
+    upgrade_report, verify,
 };
 use crate::consent::merges;
 use crate::consent::of_plan::approvals_of;
@@ -131,6 +131,8 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
                 basis.pull_requests =
                     Box::pin(merges::since_last_success(context, run, basis.follows.as_deref())).await?;
                 basis.also_undoes = Box::pin(context.also_undone_by(run)).await?;
+                let planned = claims::Code { configuration: code, follows: basis.follows.as_deref() };
+                basis.destruction = Box::pin(claims::of(context, run, workspace, plan, planned)).await?;
                 basis.flags = context.store.flags_of(run.workspace).await?;
                 let mut upstream = Box::pin(context.upstream_flags(&[run.workspace])).await?;
                 basis.upstream_flags = upstream.remove(&run.workspace).unwrap_or_default();

@@ -11,7 +11,7 @@ pub(crate) struct Upkeep {
     /// Held during a retention sweep.
     pub(super) sweeping: Mutex<()>,
     /// Held while the search index is updated.
-    pub(super) indexing: Mutex<()>,
+    pub(crate) indexing: Mutex<()>,
     /// Held while the history of resources is extended.
     pub(super) indexing_history: Mutex<()>,
     /// The engine's start time, on the wall clock and the monotonic clock.

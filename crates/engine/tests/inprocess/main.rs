@@ -9,6 +9,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "helpers of tests are tests")]
 
 mod cancel_crashes;
+mod claims;
 mod crash_points;
 mod crashes;
 mod errors;

@@ -22,6 +22,8 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
         |reason: &Reason| matches!(reason, Reason::Flag(flag) if flag.kind.concern() != Concern::State);
     let (flags_of_code, of_state): (Vec<_>, Vec<_>) = stored.partition(is_of_code);
     all.extend(of_state);
+    let claims = run.relations.claims.iter().cloned();
+    all.extend(claims.map(|(name, claim)| Reason::Claimed(name, Box::new(claim))));
     all.extend(first_plan(workspace, run, plan));
     if run.facts.cause == RunCause::Undo {
         all.extend(of_undo(plan));

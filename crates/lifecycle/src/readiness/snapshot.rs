@@ -5,6 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use super::blocker::{Lock, LowSpace, Stall};
 use crate::approvals::Approvals;
 use crate::baseline::{Baseline, Basis};
+use crate::claims::Claim;
 use crate::consent::AutoApplySettings;
 use crate::controls::Controls;
 use crate::doubts::Suspicion;
@@ -183,6 +184,8 @@ pub struct Relations {
     pub changed_input: Option<String>,
     /// For a destroy plan, the downstream workspaces that have resources.
     pub dependents: Vec<String>,
+    /// The claims to what its plan destroys.
+    pub claims: Vec<(String, Claim)>,
 }
 
 /// A run's agent pool.

@@ -7,7 +7,7 @@ use crate::Error;
 use crate::db::{Db, Row, Statement, Value, query};
 
 /// The tables to copy, in foreign key order.
-const TABLES: [&str; 30] = [
+const TABLES: [&str; 31] = [
     "workspaces",
     "objects",
     "workspace_access",
@@ -38,6 +38,7 @@ const TABLES: [&str; 30] = [
     "waivers",
     "applies",
     "apply_gaps",
+    "imports",
 ];
 
 /// The tables with an auto-incrementing `seq`.

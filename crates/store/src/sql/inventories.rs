@@ -16,7 +16,7 @@ use crate::record::{Inventory, InventorySources, Visibility};
 const IS_LISTED: &str = " WHERE (w.removed_at IS NULL OR w.resources IS NOT NULL)";
 
 /// Increment it when the lines gain something, so that every workspace is indexed again.
-const FORMAT: u32 = 2;
+const FORMAT: u32 = 3;
 
 fn stamp(sources: &InventorySources) -> Result<String, Error> {
     json(&(FORMAT, sources.state, sources.planned, sources.succeeded))
@@ -46,11 +46,17 @@ pub(crate) async fn outdated(db: &mut Db, visible: &Visibility) -> Result<Vec<In
 }
 
 /// Does nothing if the workspace has been deleted.
-pub(crate) async fn set(db: &mut Db, sources: &InventorySources, inventory: Inventory) -> Result<(), Error> {
-    let upsert = "INSERT INTO inventories (workspace, stamp, components, resources) SELECT id, $2, $3, $4 FROM workspaces WHERE id = $1 \
-        ON CONFLICT (workspace) DO UPDATE SET stamp = excluded.stamp, components = excluded.components, resources = excluded.resources";
+pub(crate) async fn set(
+    db: &mut Db,
+    sources: &InventorySources,
+    inventory: Inventory,
+    objects: String,
+) -> Result<(), Error> {
+    let upsert = "INSERT INTO inventories (workspace, stamp, components, resources, objects) SELECT id, $2, $3, $4, $5 FROM workspaces WHERE id = $1 \
+        ON CONFLICT (workspace) DO UPDATE SET stamp = excluded.stamp, components = excluded.components, resources = excluded.resources, \
+        objects = excluded.objects";
     let upsert = query(upsert).bind(sources.workspace.to_string()).bind(stamp(sources)?);
-    upsert.bind(inventory.components).bind(inventory.resources).execute(db).await.map(drop)
+    upsert.bind(inventory.components).bind(inventory.resources).bind(objects).execute(db).await.map(drop)
 }
 
 pub(crate) async fn scan(
@@ -76,6 +82,22 @@ pub(crate) async fn scan(
             record.parse("id")?,
             Inventory { components: record.get("components")?, resources: record.get("resources")? },
         );
+        tokio::task::coop::consume_budget().await;
+    }
+    Ok(())
+}
+
+pub(crate) async fn scan_objects(
+    db: &mut Db,
+    each: &mut (dyn FnMut(WorkspaceId, &str) + Send),
+) -> Result<(), Error> {
+    let select = Statement::new(
+        "SELECT w.id, i.objects FROM inventories i JOIN workspaces w ON w.id = i.workspace WHERE w.removed_at IS NULL ORDER BY w.id",
+    );
+    let mut rows = select.fetch(db);
+    while let Some(row) = rows.try_next().await? {
+        let record = Record::new(&row)?;
+        each(record.parse("id")?, record.get("objects")?);
         tokio::task::coop::consume_budget().await;
     }
     Ok(())

@@ -15,6 +15,7 @@ pub(crate) mod declared;
 pub(crate) mod flags;
 pub(crate) mod follow_up;
 pub(crate) mod identity;
+pub(crate) mod imports;
 pub(crate) mod integrity;
 pub(crate) mod inventories;
 pub(crate) mod jobs;

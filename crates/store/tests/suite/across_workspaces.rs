@@ -65,11 +65,23 @@ pub(crate) async fn inventory_tracks_workspace_changes(store: Store) {
         let run = discarded_plan(&store, &app, "", 0).await;
         let sources = outdated().await[0];
         assert_eq!((sources.planned, sources.succeeded), (Some(run.id), None));
-        store.set_inventory(sources, inventory.clone()).await.unwrap();
+        store.set_inventory(sources, inventory.clone(), "key\n".to_owned()).await.unwrap();
+        let objects = ["key".to_owned()].into();
+        let import =
+            lifecycle::claims::Import { workspace: app.id, at: at(5), is_unfinished: false, objects };
+        store.record_import(run.id, import.clone()).await.unwrap();
+        store.record_import(run.id, import.clone()).await.unwrap();
+        assert_eq!(store.imports(Some(at(5))).await.unwrap().last(), Some(&import));
     }
+    assert_eq!(store.imports(None).await.unwrap().len(), 2);
+    assert_eq!(store.imports(Some(at(6))).await.unwrap(), []);
+    let mut objects = Vec::new();
+    store.scan_objects(&mut |id, keys| objects.push((id, keys.to_owned()))).await.unwrap();
+    assert_eq!(objects, [(app.id, "key\n".to_owned())]);
     assert_eq!(scan().await, [inventory]);
     store.delete_workspace(app.id, at(9)).await.unwrap();
     assert_eq!(scan().await, []);
+    assert_eq!(store.imports(None).await.unwrap(), []);
 }
 
 pub(crate) async fn resource_history_matches_whole_addresses(store: Store) {

@@ -36,6 +36,8 @@ pub enum End {
     Fails(&'static str),
     /// A policy of this level fails.
     PolicyFails(EnforcementLevel),
+    /// Succeeds with this action, or `import`, on the object with these attributes.
+    Object(&'static str, Value),
     /// The executor dies.
     Lost,
 }
@@ -189,7 +191,7 @@ fn run(spec: &Spec, step: &Step, end: &End, fails: bool) -> i32 {
         }
         "policy-check" if !fails => report(end).write(&step.must_write[0]).unwrap(),
         // A failed apply also writes state.
-        "terraform apply" => write_state(spec),
+        "terraform apply" => write_state(spec, end),
         _ => {}
     }
     i32::from(fails)
@@ -208,6 +210,7 @@ fn take(request: &Path) {
     }
     let report = FetchReport {
         unit: None,
+        in_var_files: Default::default(),
         variables: Default::default(),
         format: source_fetch::FORMAT,
         root,
@@ -221,12 +224,19 @@ fn take(request: &Path) {
 }
 
 fn plan_json(end: &End) -> Value {
-    let actions = if *end == End::NoChanges { "no-op" } else { "create" };
+    let change = match end {
+        End::NoChanges => json!({ "actions": ["no-op"] }),
+        End::Object("import", object) => json!({ "actions": ["no-op"], "importing": {}, "before": object }),
+        End::Object(action, object) if *action != "create" => {
+            json!({ "actions": [action], "before": object })
+        }
+        _ => json!({ "actions": ["create"] }),
+    };
     json!({
         "format_version": "1.2",
         "terraform_version": "1.11.4",
         "errored": *end == End::PlanErrored,
-        "resource_changes": [{ "address": "a.b", "mode": "managed", "type": "a", "name": "b", "provider_name": "p", "change": { "actions": [actions] } }],
+        "resource_changes": [{ "address": "a.b", "mode": "managed", "type": "a", "name": "b", "provider_name": "p", "change": change }],
     })
 }
 
@@ -252,18 +262,23 @@ fn report(end: &End) -> PolicyReport {
 }
 
 /// Creates the state, or increments its serial.
-fn write_state(spec: &Spec) {
+fn write_state(spec: &Spec, end: &End) {
     let path = spec.salvage.iter().find(|path| path.ends_with("terraform.tfstate")).unwrap();
     let before: Option<Value> = fs::read(path).ok().map(|bytes| serde_json::from_slice(&bytes).unwrap());
     let serial = before.as_ref().map_or(0, |state| state["serial"].as_u64().unwrap());
     let lineage = before.map_or_else(|| spec.label.clone(), |s| s["lineage"].as_str().unwrap().to_owned());
+    let instances = match end {
+        End::Object("delete" | "forget", _) => json!([]),
+        End::Object(_, object) => json!([{ "attributes": object }]),
+        _ => json!([{}]),
+    };
     let state = json!({
         "version": 4,
         "terraform_version": "1.11.4",
         "serial": serial + 1,
         "lineage": lineage,
         "outputs": {},
-        "resources": [{ "made_by": spec.label, "mode": "managed", "type": "a", "name": "b", "instances": [{}] }],
+        "resources": [{ "made_by": spec.label, "mode": "managed", "type": "a", "name": "b", "instances": instances }],
     });
     fs::write(path, state.to_string()).unwrap();
 }

@@ -8,6 +8,7 @@ use lifecycle::RunCause::{
 use lifecycle::approvals::{Confirmation, Requirement};
 use lifecycle::baseline::{Basis, StateIdentity};
 use lifecycle::catalog::{BlockerKind, ReasonKind};
+use lifecycle::claims::{Claim, Ground};
 use lifecycle::consent::{AutoApplySettings, Decision};
 use lifecycle::controls::Freeze;
 use lifecycle::doubts::Suspicion;
@@ -168,6 +169,10 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         ReasonKind::UnrelatedState => basis.state = state("b", 5, true),
         ReasonKind::OlderState => basis.state = state("a", 4, true),
         ReasonKind::SharedState => basis.shared_with = [("a b".into(), "other".into())].into(),
+        ReasonKind::Claimed => {
+            let claim = Claim { ground: Ground::Imports, workspace: None, addresses: vec!["a.b".into()] };
+            run.relations.claims.push(("storage".into(), claim));
+        }
         ReasonKind::TeamValuesChanged => {
             let variable = TeamVariable { name: "size".into(), is_of_set: false, effect: Effect::Withheld };
             basis.team_values.inputs =

@@ -1,12 +1,14 @@
-//! Updates the search index from stored states and plans. No run waits for it.
+//! Updates the search index from stored states and plans. Only a plan that destroys a real object waits for it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use inventory::{Applied, Components};
 use lifecycle::State;
 use lifecycle::id::WorkspaceId;
-use store::{Inventory, InventorySources, ReadStateError, Run, StateStorage, Visibility};
+use store::{
+    Digest, Inventory, InventorySources, PlanSummary, ReadStateError, Run, StateStorage, Visibility,
+};
 
 use crate::Engine;
 use crate::context::Context;
@@ -34,18 +36,24 @@ impl Engine {
 }
 
 /// Reindexes outdated workspaces, and returns them. Any that fail stay outdated, which searches report.
-pub(crate) async fn update(context: &Context) -> Vec<WorkspaceId> {
+///
+/// # Errors
+/// If a failure may pass.
+pub(crate) async fn update(context: &Context) -> Result<Vec<WorkspaceId>, store::Error> {
     let _guard = context.upkeep.indexing.lock().await;
     let outdated = context.store.outdated_inventories(&Visibility::All).await;
-    let outdated = outdated
-        .inspect_err(|error| tracing::warn!(%error, "cannot read the search index"))
-        .unwrap_or_default();
-    for sources in outdated.iter().copied() {
-        if let Err(error) = Box::pin(index(context, sources)).await {
-            tracing::warn!(%error, workspace = %sources.workspace, "cannot index the workspace for search");
+    let outdated = outdated.inspect_err(|error| tracing::warn!(%error, "cannot read the search index"))?;
+    let mut result = Ok(outdated.iter().map(|sources| sources.workspace).collect());
+    for sources in outdated {
+        let Err(error) = Box::pin(index(context, sources)).await else { continue };
+        tracing::warn!(%error, workspace = %sources.workspace, "cannot index the workspace for search");
+        if let ReadStateError::Store(error) = error
+            && error.is_transient()
+        {
+            result = Err(error);
         }
     }
-    outdated.into_iter().map(|sources| sources.workspace).collect()
+    result
 }
 
 async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadStateError> {
@@ -68,16 +76,36 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
     let is_external = matches!(workspace.state_storage, Some(StateStorage::Backend(_)));
     let state =
         store.current_state(workspace.id).await?.filter(|state| !is_external && !state.meta.is_encrypted());
-    let addresses = match (&state, sources.planned.and_then(|id| runs.get(&id))) {
-        (Some(state), _) => {
-            let resources = store.blobs().state_resources(state.digest).await?;
-            resources.iter().for_each(|resource| components.add_state_provider(&resource.provider));
-            let stored = resources.into_iter().filter(|resource| resource.mode != "ephemeral");
-            stored.map(|resource| resource.address).collect()
-        }
-        (None, Some(run)) => addresses_after(context, run).await?,
-        (None, None) => BTreeSet::new(),
-    };
+    let scope = workspace.organization.to_string();
+    let (addresses, objects): (BTreeSet<String>, BTreeSet<String>) =
+        match (&state, sources.planned.and_then(|id| runs.get(&id))) {
+            (Some(state), _) => {
+                let resources = store.blobs().state_resources(state.digest).await?;
+                resources.iter().for_each(|resource| components.add_state_provider(&resource.provider));
+                let stored = resources.into_iter().filter(|resource| resource.mode != "ephemeral");
+                let objects = stored_plan::read(store, state.digest, move |mut json| {
+                    inventory::objects_in_state(&mut json, &scope)
+                });
+                (stored.map(|resource| resource.address).collect(), objects.await?)
+            }
+            (None, Some(run)) => {
+                let mut resources =
+                    resources_after(context, run, scope.clone(), PlanSummary::shown_json).await?;
+                // Masks can hide an ID, and the plan of a repair has none.
+                let is_repair = run.options.state_edit.is_some();
+                let is_masked = run.plan.as_ref().is_some_and(|plan| plan.masked_plan_json.is_some());
+                let addresses = resources.keys().cloned().collect();
+                if let Some(full) = sources.succeeded.and_then(|id| runs.get(&id)).filter(|_| is_repair) {
+                    let earlier = resources_after(context, full, scope, |plan| plan.plan_json).await?;
+                    resources =
+                        earlier.into_iter().filter(|(address, _)| resources.contains_key(address)).collect();
+                } else if is_masked {
+                    resources = resources_after(context, run, scope, |plan| plan.plan_json).await?;
+                }
+                (addresses, resources.into_values().flatten().collect())
+            }
+            (None, None) => Default::default(),
+        };
     let settings = context.settings.of(&workspace).await?.unwrap_or_default();
     let engine = context.settings.engine_of(&settings);
     let version =
@@ -101,13 +129,17 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
             None => Vec::from_iter(addresses),
         }),
     };
-    Ok(store.set_inventory(sources, inventory).await?)
+    Ok(store.set_inventory(sources, inventory, lines(Vec::from_iter(objects))).await?)
 }
 
-async fn addresses_after(context: &Context, run: &Run) -> Result<BTreeSet<String>, store::Error> {
-    let Some(json) = run.plan.as_ref().and_then(store::PlanSummary::shown_json) else {
-        return Ok(BTreeSet::new());
-    };
+/// The addresses after the run, each with the key of its real object, according to one copy of its plan.
+async fn resources_after(
+    context: &Context,
+    run: &Run,
+    scope: String,
+    copy: fn(&PlanSummary) -> Option<Digest>,
+) -> Result<BTreeMap<String, Option<String>>, store::Error> {
+    let Some(json) = run.plan.as_ref().and_then(copy) else { return Ok(BTreeMap::new()) };
     let applied = match run.state {
         State::Applied => Applied::Completely,
         _ if run.has_launched_apply() => {
@@ -116,6 +148,8 @@ async fn addresses_after(context: &Context, run: &Run) -> Result<BTreeSet<String
         }
         _ => Applied::Nothing,
     };
-    stored_plan::read(&context.store, json, move |mut json| inventory::resources_after(&mut json, &applied))
-        .await
+    stored_plan::read(&context.store, json, move |mut json| {
+        inventory::resources_after(&mut json, &applied, &scope)
+    })
+    .await
 }

@@ -1,0 +1,114 @@
+//! Plans that destroy a real object that another workspace manages or imports.
+
+use authz::Principal;
+use engine::RunAction;
+use lifecycle::confirmation::Reason;
+use lifecycle::id::RunId;
+use lifecycle::readiness::Readiness;
+use lifecycle::{Stage, State};
+use serde_json::{Value, json};
+
+use crate::support::{End, Script, TestDaemon, World, auto, plain, plan_only};
+
+const IMPORTS: &str = "the plan destroys a.b, which workspace other imports";
+const MANAGES: &str = "the plan destroys a.b, which workspace other also manages";
+
+/// Makes the next plans and applies do this to the object with these attributes.
+fn script(world: &World, action: &'static str, attributes: &Value) {
+    for stage in [Stage::Plan, Stage::Apply] {
+        world.executor().script(stage, Script::ends(End::Object(action, attributes.clone())));
+    }
+}
+
+fn apply(world: &World, daemon: &TestDaemon, workspace: &str, action: &'static str, attributes: &Value) {
+    script(world, action, attributes);
+    daemon.reaches(daemon.queue(workspace, &auto()), State::Applied);
+}
+
+fn readiness(daemon: &TestDaemon, run: RunId, user: &str) -> Readiness {
+    let run = daemon.run(run);
+    let workspace = daemon.workspace("net");
+    let runs = [(&run, &workspace)];
+    daemon.wait("its readiness", daemon.engine().readiness(Principal::User(user), &runs)).unwrap().remove(0)
+}
+
+fn warnings(daemon: &TestDaemon, run: RunId, user: &str) -> Vec<String> {
+    let found = readiness(daemon, run, user);
+    found.warnings().filter(|one| matches!(one, Reason::Claimed(..))).map(ToString::to_string).collect()
+}
+
+fn role(account: u8) -> Value {
+    json!({ "id": "app", "arn": format!("arn:aws:iam::{account}:role/app") })
+}
+
+#[test]
+fn destroy_of_an_object_that_is_being_imported_needs_a_person_even_after_a_crash() {
+    let world = World::new();
+    let daemon = world.start_daemon();
+    script(&world, "import", &role(1));
+    let import = daemon.queue("other", &plain());
+    daemon.reaches(import, State::NeedsConfirmation);
+    script(&world, "delete", &role(1));
+    let run = daemon.queue("net", &auto());
+    daemon.reaches(run, State::NeedsConfirmation);
+    daemon.crash();
+
+    let daemon = world.start_daemon();
+    assert_eq!(warnings(&daemon, run, "operator"), [IMPORTS]);
+    assert_eq!(
+        warnings(&daemon, run, "stranger"),
+        ["the plan destroys a.b, which another workspace imports"]
+    );
+    daemon.act(run, RunAction::Apply);
+    daemon.reaches(run, State::Applied);
+}
+
+#[test]
+fn state_of_another_workspace_counts_only_if_it_has_the_same_object() {
+    let name = || json!({ "id": "app" });
+    for (how, theirs, own, is_same) in [
+        ("create", role(1), role(1), true),
+        ("import", role(1), role(2), false),
+        ("create", name(), name(), false),
+        ("import", name(), name(), true),
+    ] {
+        let world = World::new();
+        let daemon = world.start_daemon();
+        apply(&world, &daemon, "other", how, &theirs);
+        script(&world, "delete", &own);
+        let run = daemon.queue("net", &auto());
+        if is_same {
+            daemon.reaches(run, State::NeedsConfirmation);
+            assert_eq!(warnings(&daemon, run, "operator"), [MANAGES]);
+        } else {
+            daemon.reaches(run, State::Applied);
+        }
+    }
+}
+
+#[test]
+fn object_that_the_other_workspace_has_forgotten_or_only_previewed_is_destroyed() {
+    let world = World::new();
+    let daemon = world.start_daemon();
+    apply(&world, &daemon, "other", "import", &role(1));
+    apply(&world, &daemon, "other", "forget", &role(1));
+    script(&world, "import", &role(1));
+    daemon.reaches(daemon.queue("other", &plan_only()), State::PlannedAndFinished);
+    apply(&world, &daemon, "net", "delete", &role(1));
+}
+
+#[test]
+fn later_import_is_a_warning_that_no_earlier_confirmation_covers() {
+    let world = World::new();
+    let daemon = world.start_daemon();
+    script(&world, "delete", &role(1));
+    let run = daemon.queue("net", &plain());
+    daemon.reaches(run, State::NeedsConfirmation);
+    let confirmation = readiness(&daemon, run, "operator").confirmation_by("operator");
+
+    apply(&world, &daemon, "other", "import", &role(1));
+
+    let found = readiness(&daemon, run, "operator");
+    let uncovered = found.warnings().filter(|warning| !confirmation.covers(warning));
+    assert_eq!(Vec::from_iter(uncovered.map(ToString::to_string)), [IMPORTS]);
+}
