@@ -66,6 +66,14 @@ async fn shows_confirms_and_logs_run() {
     world.reaches(&run, "Applied").await;
     let log = text(&cli(&world, "reader", &["logs", "--stage", "apply", id]).await.stdout);
     assert!(log.contains("Apply complete!"), "{log}");
+    for (options, stages) in [(&[][..], 2), (&["--stage", "policy-check"], 0)] {
+        let printed = text(&cli(&world, "reader", &[&["logs", id, "--json"], options].concat()).await.stdout);
+        let document: Value = serde_json::from_str(&printed).expect("one JSON document");
+        assert_eq!(printed, format!("{document:#}\n"));
+        assert_eq!(document["run"], id);
+        assert_eq!(document["logs"].as_array().unwrap().len(), stages);
+        assert!(stages == 0 || document["logs"][1] == serde_json::json!({ "stage": "apply", "text": log }));
+    }
     let listed = text(&cli(&world, "reader", &["run", "list"]).await.stdout);
     assert!(listed.contains(id) && listed.contains("Applied"), "{listed}");
     let workspaces = text(&cli(&world, "reader", &["workspace", "list"]).await.stdout);

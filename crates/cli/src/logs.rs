@@ -1,14 +1,13 @@
 //! `signalbox logs`.
 
-use client::{ClientError, Progress, Stage, Update};
-use futures::StreamExt as _;
-use serde_json::json;
+use client::{Client, ClientError, Progress, Run, Stage, Update};
+use futures::{StreamExt as _, TryStreamExt as _};
 
 use super::args::LogsArgs;
 use super::context::Context;
 use super::failure::{Exit, Failure};
 use super::follow::{self, Options, PromptMode};
-use super::{names, terminal};
+use super::{names, output, terminal};
 
 pub(crate) async fn run(mut args: LogsArgs, context: &Context) -> Result<Exit, Failure> {
     names::resolve_run(&mut args.run, context).await?;
@@ -29,27 +28,62 @@ async fn print(id: &str, only: Option<Stage>, context: &Context) -> Result<Exit,
         .into_iter()
         .filter(|stage| only.is_none_or(|only| only == *stage) && run.progress(*stage) == Progress::Begun);
     let output = context.output;
-    let mut documents = Vec::new();
+    if output.json {
+        return print_json(&run, &Vec::from_iter(begun), context).await.map(|()| Exit::Success);
+    }
     let mut empty = true;
     for stage in begun {
-        let log = context.client.log(&run, stage).await?;
-        empty &= log.is_empty();
-        if output.json {
-            documents.push(
-                json!({ "stage": stage.as_str(), "text": terminal::text(&String::from_utf8_lossy(&log)) }),
-            );
-        } else {
-            let mut filter = terminal::Filter::new(output.paint.colour());
-            output.print(&(filter.push(&log) + &filter.finish()))?;
-        }
+        let print = |text: String| {
+            empty &= text.is_empty();
+            output.print(&text)
+        };
+        write(&context.client, &run, stage, output.paint.colour(), print).await?;
     }
-    if output.json {
-        output.document(&json!({ "run": run.id, "logs": documents }), false)?;
-    } else if empty {
+    if empty {
         let what = only.map_or_else(|| "log".to_owned(), |stage| format!("{stage} log"));
         output.note(&format!("{id} has no {what}: it is {}", terminal::line(run.label())));
     }
     Ok(Exit::Success)
+}
+
+/// Prints one document, laid out like any other. It is written in parts, because each log is a single string.
+async fn print_json(
+    run: &Run,
+    stages: &[Stage],
+    Context { client, output }: &Context,
+) -> Result<(), Failure> {
+    output.print("{\n  \"logs\": [")?;
+    for (place, stage) in stages.iter().enumerate() {
+        let comma = if place == 0 { "" } else { "," };
+        output.print(&format!(
+            "{comma}\n    {{\n      \"stage\": \"{}\",\n      \"text\": \"",
+            stage.as_str()
+        ))?;
+        let print = |text: String| {
+            let quoted = output::json(&text, true)?;
+            output.print(&quoted[1..quoted.len() - 1])
+        };
+        write(client, run, *stage, false, print).await?;
+        output.print("\"\n    }")?;
+    }
+    let indent = if stages.is_empty() { "" } else { "\n  " };
+    output.print(&format!("{indent}],\n  \"run\": {}\n}}\n", output::json(&run.id, true)?))
+}
+
+/// Passes a stage's log so far to `write` in parts, which are safe to show on a terminal.
+pub(crate) async fn write(
+    client: &Client,
+    run: &Run,
+    stage: Stage,
+    colour: bool,
+    mut write: impl FnMut(String) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let mut filter = terminal::Filter::new(colour);
+    let mut chunks = client.log_chunks(run, stage);
+    while let Some(chunk) = chunks.try_next().await? {
+        write(filter.push(&chunk))?;
+    }
+    write(filter.finish())
 }
 
 /// Streams one stage's log until it ends.

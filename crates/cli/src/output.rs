@@ -57,15 +57,17 @@ impl Output {
 
     /// Writes `value` as JSON, on a single line if `one_of_several` is set.
     pub fn document(self, value: &impl Serialize, one_of_several: bool) -> Result<(), Failure> {
-        let text =
-            if one_of_several { serde_json::to_string(value) } else { serde_json::to_string_pretty(value) };
-        let text = text.map_err(|error| Failure::Local(format!("can't write JSON: {error}")))?;
-        self.print(&(without_controls(&text) + "\n"))
+        self.print(&(json(value, one_of_several)? + "\n"))
     }
 
     /// Writes a line to stderr, ignoring errors.
     pub fn note(self, text: &str) {
         let _ = writeln!(io::stderr().lock(), "{text}");
+    }
+
+    /// Like [`Self::note`], without the newline.
+    pub(crate) fn note_part(self, text: &str) {
+        let _ = io::stderr().lock().write_all(text.as_bytes());
     }
 
     /// Writes a prompt to stderr, without a newline.
@@ -88,7 +90,7 @@ impl Output {
     pub fn failure(self, failure: &Failure) {
         if self.json {
             let error = serde_json::json!({ "error": failure.message(), "help": failure.help() });
-            self.note(&without_controls(&error.to_string()));
+            self.note(&without_controls(error.to_string()));
             return;
         }
         if let Some(text) = failure.rendered() {
@@ -103,8 +105,17 @@ impl Output {
     }
 }
 
+/// Encodes `value` as JSON that is safe to show on a terminal.
+pub(crate) fn json(value: &impl Serialize, on_one_line: bool) -> Result<String, Failure> {
+    let text = if on_one_line { serde_json::to_string(value) } else { serde_json::to_string_pretty(value) };
+    text.map(without_controls).map_err(|error| Failure::Local(format!("can't write JSON: {error}")))
+}
+
 /// Escapes the control characters that JSON leaves unescaped but a terminal would interpret.
-fn without_controls(json: &str) -> String {
+fn without_controls(json: String) -> String {
+    if json.is_ascii() && !json.contains('\x7f') {
+        return json;
+    }
     let mut out = String::with_capacity(json.len());
     for char in json.chars() {
         if text::is_control_or_bidi(char) && char != '\n' {
@@ -122,9 +133,11 @@ mod tests {
 
     #[test]
     fn json_escapes_control_characters_losslessly() {
-        let value = serde_json::json!({ "text": "a\u{7f}\u{9b}2J\u{1b}\u{202e}\n" });
-        let json = without_controls(&serde_json::to_string_pretty(&value).unwrap());
-        assert!(!json.chars().any(|char| text::is_control_or_bidi(char) && char != '\n'), "{json}");
-        assert_eq!(serde_json::from_str::<serde_json::Value>(&json).unwrap(), value);
+        for given in ["a\u{7f}\u{9b}2J\u{1b}\u{202e}\n", "a\u{7f}", "\u{1b}[2J"] {
+            let value = serde_json::json!({ "text": given });
+            let json = json(&value, false).unwrap();
+            assert!(!json.chars().any(|char| text::is_control_or_bidi(char) && char != '\n'), "{json}");
+            assert_eq!(serde_json::from_str::<serde_json::Value>(&json).unwrap(), value);
+        }
     }
 }

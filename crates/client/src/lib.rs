@@ -32,6 +32,7 @@ mod http;
 mod identity;
 mod labels;
 mod log;
+mod log_download;
 mod modules;
 mod notifications;
 mod organization;

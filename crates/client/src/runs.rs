@@ -6,7 +6,7 @@ use url::Url;
 use wire::{Attributes as _, Body, Comment, CommentAttributes, CreateRun, RunDetails, RunView};
 
 use crate::document::FromDocument as _;
-use crate::{Apply, Client, ClientError, NewRun, Page, Plan, PolicyCheck, Run, RunEvent, Stage};
+use crate::{Apply, Client, ClientError, NewRun, Page, Plan, PolicyCheck, Run, RunEvent};
 
 /// The related resources to fetch with a run.
 pub(crate) const INCLUDE: (&str, &str) =
@@ -14,10 +14,6 @@ pub(crate) const INCLUDE: (&str, &str) =
 /// All run operations. Lists omit plan-only runs unless the filter includes them.
 pub const RUN_OPERATIONS: [&str; 6] =
     ["plan_only", "plan_and_apply", "save_plan", "refresh_only", "destroy", "empty_apply"];
-
-/// The API frames a log with STX and, once it is complete, ETX.
-const STX: u8 = 0x02;
-const ETX: u8 = 0x03;
 
 /// A user action on a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -274,64 +270,8 @@ impl Client {
     ) -> Result<PolicyCheck, ClientError> {
         self.post(self.v2(["policy-checks", id, "actions", "override"]), &body(comment)).await
     }
-
-    /// Fetches a stage's log so far. Empty if the stage has not started.
-    pub async fn log(&self, run: &Run, stage: Stage) -> Result<Vec<u8>, ClientError> {
-        let url = match stage {
-            Stage::Pending | Stage::Tasks => return Ok(Vec::new()),
-            Stage::PolicyCheck => match run.policy_check_id() {
-                Some(id) => return self.policy_check_output(id).await,
-                None => return Ok(Vec::new()),
-            },
-            Stage::Plan => match run.plan_id() {
-                Some(id) => self.plan(id).await?.attributes.log_read_url,
-                None => return Ok(Vec::new()),
-            },
-            Stage::Apply => match run.apply_id() {
-                Some(id) => self.apply(id).await?.attributes.log_read_url,
-                None => return Ok(Vec::new()),
-            },
-        };
-        self.read_log(&url).await
-    }
-
-    async fn read_log(&self, url: &str) -> Result<Vec<u8>, ClientError> {
-        let url = Url::options().base_url(Some(self.address())).parse(url).map_err(|error| {
-            self.unexpected(self.address(), format_args!("the address of a log: {error}"))
-        })?;
-        // One request from the start: a request at the end of a running stage's log would wait for more.
-        self.bytes(url, &[]).await.map(unframed)
-    }
-}
-
-fn unframed(mut log: Vec<u8>) -> Vec<u8> {
-    if log.last() == Some(&ETX) {
-        log.pop();
-    }
-    if log.first() == Some(&STX) {
-        log.remove(0);
-    }
-    log
 }
 
 fn body(comment: Option<&str>) -> Comment {
     Comment { comment: comment.map(str::to_owned) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn log_framing_is_stripped() {
-        for (framed, log) in [
-            (&b"\x02plan\x03"[..], &b"plan"[..]),
-            (b"\x02plan", b"plan"),
-            (b"\x02\x03", b""),
-            (b"\x02", b""),
-            (b"", b""),
-        ] {
-            assert_eq!(unframed(framed.to_vec()), log);
-        }
-    }
 }

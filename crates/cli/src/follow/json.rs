@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::super::failure::{Exit, Failure};
 use super::super::json_output::{ReviewJson, RunJson, SnakeCase};
-use super::super::output::Output;
+use super::super::output::{self, Output};
 use super::super::terminal;
 use super::View;
 
@@ -55,11 +55,14 @@ impl Json {
     fn lines(&mut self, stage: Stage, text: &str) -> Result<(), Failure> {
         self.held.push_str(text);
         let stage = stage.as_str();
-        while let Some(end) = self.held.find('\n') {
-            let rest = self.held.split_off(end + 1);
-            let line = std::mem::replace(&mut self.held, rest);
-            self.line(&Line::Log { stage, line: line.trim_end_matches('\n') })?;
+        let end = self.held.rfind('\n').map_or(0, |last| last + 1);
+        let mut events = String::new();
+        for line in self.held[..end].split_terminator('\n') {
+            events.push_str(&output::json(&Line::Log { stage, line }, true)?);
+            events.push('\n');
         }
+        self.held.drain(..end);
+        self.output.print(&events)?;
         if self.held.len() > LINE_LIMIT {
             let line = std::mem::take(&mut self.held);
             self.line(&Line::Log { stage, line: &line })?;

@@ -34,6 +34,7 @@ pub(super) async fn confirm(
         let shown = RunReport::fetch(&args.run.run, View::default(), context).await?;
         // If the run is not confirmable, let the daemon report why.
         if let Some(question) = Question::to_confirm(&shown.run) {
+            shown.note_summary(context).await?;
             match ask(question, &shown, context).await {
                 Decision::Confirm => seen = Some(shown.run.signalbox.standing.shown()),
                 Decision::Discard => return discard(args, context).await,
@@ -126,11 +127,9 @@ pub(super) async fn withdraw(args: &ActionArgs, context: &Context) -> Result<Exi
     print_result(args, "confirmation withdrawn", context).await
 }
 
-/// Shows the plan, and prompts until the user decides. Returns `Unclear` on EOF.
+/// Prompts until the user decides. Returns `Unclear` on EOF.
 async fn ask(question: Question, shown: &RunReport, context: &Context) -> Decision {
     let output = context.output;
-    let text = shown.render_summary(Timestamp::now(), output.notes);
-    output.note(&text);
     let mut answers = LineReader::default();
     loop {
         answers.expect();

@@ -1,7 +1,6 @@
 //! `signalbox run override`.
 
 use client::Stage;
-use jiff::Timestamp;
 use wire::RunOverride;
 
 use super::act::{decided, print_result, require_reviewed};
@@ -41,7 +40,7 @@ async fn codes(args: &OverrideArgs, meant: &str, reason: &str, context: &Context
         }
         let prompts = output.can_prompt && !args.yes;
         if confirms && prompts {
-            output.note(&report.render_summary(Timestamp::now(), output.notes));
+            report.note_summary(context).await?;
         }
         if !output.json {
             announce(&report, &chosen, context);

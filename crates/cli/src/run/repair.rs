@@ -1,6 +1,5 @@
 //! `signalbox state untaint`, `state rm` and `state mv`.
 
-use jiff::Timestamp;
 use wire::StateEdit;
 
 use super::act;
@@ -25,7 +24,7 @@ pub(crate) async fn repair(args: RepairArgs, edit: StateEdit, context: &Context)
     if run.can_confirm() && (args.yes || output.can_prompt) {
         if args.yes && !output.json {
             let report = RunReport::fetch(&id, View::default(), context).await?;
-            output.note(&report.render_summary(Timestamp::now(), output.notes));
+            report.note_summary(context).await?;
         }
         let action = ActionArgs { run: RunArg { run: id }, comment: None };
         return Box::pin(act::confirm(&action, args.yes, true, context)).await;

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use apply_progress::ApplyProgress;
-use client::{Client, ClientError, LogPosition, Planned, Run, Stage};
+use client::{Client, Planned, Run, Stage};
 use jiff::Timestamp;
 use review::Review;
 use review::edits::Edits;
@@ -15,7 +15,7 @@ use super::super::json_output::{RunReportJson, WithUrl};
 use super::super::next_steps::{self, Step, next_steps};
 use super::super::paint::{self, Paint};
 use super::super::review::{self as reviewing, View};
-use super::super::{progress, terminal, time};
+use super::super::{logs, progress, terminal, time};
 use super::obstacles::{self, shipped};
 use super::show_fields::fields;
 
@@ -27,8 +27,8 @@ pub(crate) struct RunReport {
     pub(crate) details: RunDetails,
     pub(crate) review: Option<Review>,
     edits: Option<Edits>,
-    /// The plan's log, if the daemon cannot build its review.
-    plan_log: Option<String>,
+    /// Whether the daemon cannot build the review, so that the plan's log takes its place.
+    is_unreviewable: bool,
     view: View,
     progress: Option<ApplyProgress>,
     url: String,
@@ -40,10 +40,11 @@ pub(super) async fn run(id: &str, view: View, verbose: bool, context: &Context) 
     if output.json {
         let RunReport { run, details, review, edits, progress, .. } = &shown;
         let details = RunReportJson::new(run, details, review.as_ref(), edits.as_ref(), progress.as_ref());
-        let details = details.with_review_error(shown.plan_log.as_ref().map(|_| UNREVIEWABLE));
+        let details = details.with_review_error(shown.is_unreviewable.then_some(UNREVIEWABLE));
         output.document(&WithUrl { document: details, url: &shown.url }, false)?;
     } else {
-        output.print(&shown.render(verbose, Timestamp::now(), output.paint))?;
+        shown.write_plan(&context.client, output.paint, |text| output.print(&text)).await?;
+        output.print(&shown.render_rest(verbose, output.paint))?;
     }
     Ok(Exit::Success)
 }
@@ -55,18 +56,17 @@ impl RunReport {
         let (planned, progress) =
             tokio::join!(client.planned(&run, &view.filter), progress::fetch(client, &run));
         let planned = planned?;
-        let plan_log =
-            if planned == Planned::Unreviewable { Some(plan_log(client, id).await?) } else { None };
+        let is_unreviewable = planned == Planned::Unreviewable;
         let (review, edits) = planned.into_parts();
         let url = client.run_page(run.workspace_name.as_deref().unwrap_or_default(), &run.id).await?.into();
-        Ok(Self { run, details, review, edits, plan_log, view, progress, url })
+        Ok(Self { run, details, review, edits, is_unreviewable, view, progress, url })
     }
 
-    /// Renders the summary, apply progress, error, timeline and next steps.
-    fn render(&self, verbose: bool, now: Timestamp, paint: Paint) -> String {
+    /// Renders what follows the plan: apply progress, error, timeline and next steps.
+    fn render_rest(&self, verbose: bool, paint: Paint) -> String {
         let run = &self.run;
         let events = &self.details.timeline;
-        let mut text = self.render_plan(now, paint);
+        let mut text = String::new();
         text.extend(self.progress.as_ref().map(|apply| progress::section(apply, &run.id, paint)));
         let heading = |text: &str| paint.with(paint::HEADING, text);
         if let Some(why) = run.error() {
@@ -115,15 +115,36 @@ impl RunReport {
         text
     }
 
-    /// Renders what precedes a prompt: the plan, and the next step unless a confirmation simply applies it. The prompt has the
+    /// Shows what precedes a prompt: the plan, and the next step unless a confirmation simply applies it. The prompt has the
     /// warnings.
-    pub(crate) fn render_summary(&self, now: Timestamp, paint: Paint) -> String {
+    pub(crate) async fn note_summary(&self, Context { client, output }: &Context) -> Result<(), Failure> {
+        let note = |text: String| {
+            output.note_part(&text);
+            Ok(())
+        };
+        self.write_plan(client, output.notes, note).await?;
+        output.note("");
         let step = self.run.next_step();
-        let plan = self.render_plan(now, paint);
-        if step.offer == Some(Offer::Apply) && step.notes.is_empty() {
-            return plan;
+        if step.offer != Some(Offer::Apply) || !step.notes.is_empty() {
+            output.note(&format!("{}\n", terminal::line(&step.with_notes())));
         }
-        format!("{plan}\n{}\n", terminal::line(&step.with_notes()))
+        Ok(())
+    }
+
+    /// Passes the plan to `write` in parts, because its log may be large.
+    async fn write_plan(
+        &self,
+        client: &Client,
+        paint: Paint,
+        mut write: impl FnMut(String) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        write(self.render_plan(Timestamp::now(), paint))?;
+        if self.is_unreviewable {
+            let heading = paint.with(paint::BAD, &format!("{UNREVIEWABLE}. This is the plan's log:"));
+            write(format!("\n{heading}\n\n"))?;
+            logs::write(client, &self.run, Stage::Plan, false, write).await?;
+        }
+        Ok(())
     }
 
     /// Renders the run's details, and every planned change.
@@ -168,22 +189,7 @@ impl RunReport {
         }
         let lines = reviewing::checks(&checks::group([&details.checks[..]]), &[], &self.view, paint);
         text.extend((!lines.is_empty()).then(|| format!("\n{}", lines.join("\n"))));
-        if let Some(log) = &self.plan_log {
-            let heading = paint.with(paint::BAD, &format!("{UNREVIEWABLE}. This is the plan's log:"));
-            let _ = writeln!(text, "\n{heading}\n\n{}", terminal::text(log).trim_end());
-        }
         text
-    }
-}
-
-async fn plan_log(client: &Client, id: &str) -> Result<String, ClientError> {
-    let mut log = Vec::new();
-    loop {
-        let part = client.log_part(id, Stage::Plan, LogPosition::At(log.len() as u64)).await?;
-        if part.chunk.bytes.is_empty() {
-            return Ok(String::from_utf8_lossy(&log).into_owned());
-        }
-        log.extend(part.chunk.bytes);
     }
 }
 
@@ -291,11 +297,12 @@ mod tests {
             },
             review,
             edits: None,
-            plan_log: None,
+            is_unreviewable: false,
             view: View::default(),
             progress: None,
             url: String::new(),
         };
-        insta::assert_snapshot!("show", shown.render(true, at("2026-01-01T00:03:00Z"), Paint::new(false)));
+        let plan = shown.render_plan(at("2026-01-01T00:03:00Z"), Paint::new(false));
+        insta::assert_snapshot!("show", plan + &shown.render_rest(true, Paint::new(false)));
     }
 }

@@ -236,6 +236,24 @@ async fn log_is_fetched_once_without_framing() {
 }
 
 #[tokio::test]
+async fn log_that_breaks_off_is_resumed_while_that_makes_progress() {
+    let (_documents, reader) = mock_response("200 OK", run(State::NeedsConfirmation, "").to_string()).await;
+    let run = reader.run("run-1").await.unwrap();
+    for (rest, expected) in [("two\x03", Some(&b"one two"[..])), ("", None)] {
+        let server = Server::start(move |request| match request.line.as_str() {
+            "GET /log?offset=0" => vec![event_stream(true), crate::server::chunk(b"\x02one ")],
+            "GET /log?offset=5" if rest.is_empty() => vec![event_stream(true)],
+            "GET /log?offset=5" => vec![crate::server::json("200 OK", rest)],
+            _ => vec![crate::server::json("200 OK", &plan("/log").to_string())],
+        })
+        .await;
+        let log = Client::new(&server.address(), "token").unwrap().log(&run, Stage::Plan).await;
+        assert_eq!(log.ok().as_deref(), expected);
+        assert_eq!(server.requests().len(), 4, "the plan and its log, twice");
+    }
+}
+
+#[tokio::test]
 async fn token_is_not_sent_to_other_hosts() {
     let (elsewhere, _) = mock_response("200 OK", String::new()).await;
     let plan = plan(&format!("{}/log", elsewhere.address()));
