@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use authz::Principal;
 use lifecycle::RunCause;
 use lifecycle::access::Action;
-use lifecycle::id::RunId;
+use lifecycle::id::{ChangeId, RunId};
 use runner::RunDir;
 use store::{AuditEvent, PageRequest, Predecessor, Run, RunFilter, RunOptions, STATE_REPAIR, Workspace};
 
@@ -27,6 +27,17 @@ pub(super) const fn cause_of_repeat(run: &Run) -> RunCause {
     }
 }
 
+/// The change that a retry would carry to a workspace that it had not reached. It must not be undone.
+fn carried_change(run: &Run) -> Option<ChangeId> {
+    run.options.change.filter(|_| !run.facts.plan_only)
+}
+
+fn refusal_of_undone() -> Refusal {
+    Refusal::Conflict(
+        "its change has been undone; push a revert or a fix, or use `signalbox run start`".to_owned(),
+    )
+}
+
 impl Engine {
     /// Repeats runs that failed or were stopped, within their changes and in this order. All that can be repeated are stored in one
     /// transaction, each with the entry `audit` in the audit log.
@@ -39,18 +50,31 @@ impl Engine {
         runs: &[RunId],
         audit: &AuditEvent,
     ) -> Result<Vec<Result<RunId, Refusal>>, Refusal> {
+        let mut attempts = Vec::new();
+        for run in runs {
+            attempts.push(match self.unsuccessful_run(caller, *run).await {
+                Ok((run, workspace)) => {
+                    (carried_change(&run), Box::pin(self.prepare_retry(caller, &run, &workspace)).await)
+                }
+                Err(refusal) => (None, Err(refusal)),
+            });
+        }
+        // This comes last, so that it also finds an undo that was queued meanwhile.
+        let mut undone = HashSet::new();
+        for change in HashSet::<_>::from_iter(attempts.iter().filter_map(|(change, _)| *change)) {
+            undone.extend(self.context.store.undo_of_change(change).await?.map(|_| change));
+        }
         let mut results = Vec::new();
         let mut workspaces = HashSet::new();
-        for run in runs {
-            let prepared = Box::pin(self.prepare_retry(caller, *run)).await.and_then(|one| {
-                let twice =
-                    || Refusal::Conflict("another selected run of its workspace is retried".to_owned());
-                workspaces.insert(one.workspace.id).then_some(one).ok_or_else(twice)
+        for (change, prepared) in attempts {
+            results.push(match prepared {
+                Err(failure @ Refusal::Failed(_)) => return Err(failure),
+                _ if change.is_some_and(|change| undone.contains(&change)) => Err(refusal_of_undone()),
+                Ok(one) if !workspaces.insert(one.workspace.id) => {
+                    Err(Refusal::Conflict("another selected run of its workspace is retried".to_owned()))
+                }
+                other => other,
             });
-            if let Err(failure @ Refusal::Failed(_)) = prepared {
-                return Err(failure);
-            }
-            results.push(prepared);
         }
         let prepared = Vec::from_iter(results.iter().flatten());
         let writes = prepared.iter().map(|one| one.write(audit.clone())).collect();
@@ -58,34 +82,31 @@ impl Engine {
         Ok(results.into_iter().map(|result| result.map(|one| one.new.id)).collect())
     }
 
-    async fn prepare_retry(&self, caller: Principal<'_>, run: RunId) -> Result<Prepared, Refusal> {
+    async fn unsuccessful_run(&self, caller: Principal<'_>, run: RunId) -> Result<(Run, Workspace), Refusal> {
         let (run, workspace) = self.run_for(caller, run, Action::QueueRun).await?;
         if !run.was_unsuccessful() {
             return Err(Refusal::Conflict(format!("the run has not failed ({})", run.state.name())));
         }
-        self.refuse_undone(&run).await?;
-        if let Some(later) = self.later_than(&run).await? {
+        Ok((run, workspace))
+    }
+
+    async fn prepare_retry(
+        &self,
+        caller: Principal<'_>,
+        run: &Run,
+        workspace: &Workspace,
+    ) -> Result<Prepared, Refusal> {
+        if let Some(later) = self.later_than(run).await? {
             return Err(Refusal::Conflict(format!(
                 "the later run {} has taken its place ({})",
                 later.id,
                 later.state.name()
             )));
         }
-        let request = self.request_to_retry(&run, &workspace).await?;
+        let request = self.request_to_retry(run, workspace).await?;
         let registry = self.context.repositories.registry().await?;
-        let cause = cause_of_repeat(&run);
-        Ok(self.prepare_for_user(caller, &registry, &workspace, RunId::generate(), cause, &request).await?.0)
-    }
-
-    /// A retry would carry the change to workspaces that it had not reached.
-    async fn refuse_undone(&self, run: &Run) -> Result<(), Refusal> {
-        let Some(change) = run.options.change.filter(|_| !run.facts.plan_only) else { return Ok(()) };
-        match self.context.store.undo_of_change(change).await? {
-            Some(_) => Err(Refusal::Conflict(
-                "its change has been undone; push a revert or a fix, or use `signalbox run start`".to_owned(),
-            )),
-            None => Ok(()),
-        }
+        let cause = cause_of_repeat(run);
+        Ok(self.prepare_for_user(caller, &registry, workspace, RunId::generate(), cause, &request).await?.0)
     }
 
     /// Queues a retry that a client has put together. The request cannot express an undo or a state edit, so those are copied.
@@ -107,8 +128,10 @@ impl Engine {
         if original.options.undoes.is_none() && original.options.state_edit.is_none() {
             let mut request = request.clone();
             request.options.follows = Some(Box::new(Predecessor::Retried { run: original.id }));
-            if !request.plan_only {
-                self.refuse_undone(&original).await?;
+            if let Some(change) = carried_change(&original).filter(|_| !request.plan_only)
+                && self.context.store.undo_of_change(change).await?.is_some()
+            {
+                return Err(refusal_of_undone());
             }
             self.context.omit_replaced(&original, &mut request.options.plan.replace_addrs).await?;
             self.use_code_of(&original, workspace, &mut request).await?;

@@ -358,7 +358,9 @@ async fn newest(
     offset: i64,
 ) -> Result<Vec<Run>, Error> {
     let mut select = Statement::new("SELECT r.* FROM runs r ");
-    push_conditions(&mut select, filter, Strategy::choose(found, db));
+    // A workspace's index has its runs in order. Given one state, SQLite would instead read that state's runs of all workspaces.
+    let way = if filter.workspace.is_some() { Strategy::for_many(db) } else { Strategy::choose(found, db) };
+    push_conditions(&mut select, filter, way);
     select.push(" ORDER BY r.seq DESC LIMIT ").push_bind(limit).push(" OFFSET ").push_bind(offset);
     Ok(readable(&select.fetch_all(db).await?, read))
 }

@@ -1,5 +1,7 @@
 //! Reads changes. Runs in workspaces that are not `visible` are left out.
 
+use std::collections::HashMap;
+
 use lifecycle::id::ChangeId;
 
 use super::Records;
@@ -39,8 +41,8 @@ impl Records {
     /// The first run that undoes a part of the change, unless users have stopped the undo everywhere before it began to apply.
     pub async fn undo_of_change(&self, id: ChangeId) -> Result<Option<Run>, Error> {
         let undos = sql::undos(&mut self.reader().await?, id).await?;
-        let is_replaced =
-            |run: &Run| undos.iter().any(|later| later.workspace == run.workspace && later.seq > run.seq);
+        let newest = HashMap::<_, _>::from_iter(undos.iter().map(|run| (run.workspace, run.id)));
+        let is_replaced = |run: &Run| newest[&run.workspace] != run.id;
         for run in undos.iter().filter(|run| run.has_launched_apply() || !is_replaced(run)) {
             if !run.was_dropped() || self.was_dropped_by_daemon(run).await? {
                 return Ok(Some(run.clone()));
