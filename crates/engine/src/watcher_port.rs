@@ -124,10 +124,10 @@ impl WatcherPort {
     pub fn controls_after_merge<'a>(
         &'a self,
         repository: &'a crate::repositories::Repository,
-        runs: &'a [RunId],
+        plans: &'a [(WorkspaceId, RunId)],
         roots: &'a watcher_rules::discovery::Proposals,
     ) -> Reply<'a, HashMap<RunId, (watcher_rules::Forecast, Vec<watcher_rules::review_news::Needed>)>> {
-        Box::pin(self.context.controls_after_merge(repository, runs, roots))
+        Box::pin(self.context.controls_after_merge(repository, plans, roots))
     }
 
     /// Records who can now approve by a review in the repository's workspaces.

@@ -224,7 +224,11 @@ impl PullRequests<'_> {
         let runs = self.update_statuses(active.collect(), last_read).await?;
         let is_open = record.closed.is_none();
         let planned = Vec::from_iter(
-            record.plans.values().filter(|_| is_open).filter_map(|entry| entry.progress.run()),
+            record
+                .plans
+                .iter()
+                .filter(|_| is_open)
+                .filter_map(|(id, entry)| Some((*id, entry.progress.run()?))),
         );
         let forecasts = self.context.controls_after_merge(self.repository, &planned, &record.roots).await?;
         for entry in record.plans.values_mut() {

@@ -67,7 +67,7 @@ impl Watcher {
         Box::pin(self.add_flags(&live, &mut all)).await?;
         Box::pin(self.add_history(&ids, &mut all)).await?;
         Box::pin(self.add_runs(visible, &ids, &mut all)).await?;
-        Box::pin(self.add_surroundings(&mut all)).await?;
+        Box::pin(self.add_surroundings(visible, &mut all)).await?;
         let with_status = |workspace: Workspace| {
             let mut facts = all.remove(&workspace.id).unwrap_or_default();
             facts.conditions.extend(workspace.hold_reason().map(|_| Finding::Conflict));
@@ -165,7 +165,7 @@ impl Watcher {
     }
 
     /// Adds what the repository and the drift checks show.
-    async fn add_surroundings(&self, all: &mut AllFacts) -> Result<(), store::Error> {
+    async fn add_surroundings(&self, visible: &Visibility, all: &mut AllFacts) -> Result<(), store::Error> {
         for (flow, finding) in
             [(Flow::Pushes, Finding::MissesPushes), (Flow::Statuses, Finding::MissesStatuses)]
         {
@@ -173,7 +173,7 @@ impl Watcher {
                 add(all, id, Some(finding.clone()));
             }
         }
-        let only = (all.len() == 1).then(|| Vec::from_iter(all.keys().copied()));
+        let only = matches!(visible, Visibility::Workspaces(_)).then(|| Vec::from_iter(all.keys().copied()));
         for (id, check) in self.assessments(only.as_deref()).await? {
             let finding = match &check.result {
                 Ok(found) => (!found.is_clean()).then_some(Finding::Drift(check.run)),

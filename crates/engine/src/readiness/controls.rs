@@ -7,7 +7,7 @@ use config::{ApprovalConfig, ChangeAction, ChangeFilter, Config};
 use lifecycle::access::{Action, DAEMON};
 use lifecycle::approvals::{Authors, Requirement};
 use lifecycle::controls::{Controls, Freeze, Target};
-use lifecycle::id::RunId;
+use lifecycle::id::{RunId, WorkspaceId};
 use review::Review;
 use store::{PlanSummary, Run, Workspace};
 use watcher_rules::discovery::Proposals;
@@ -96,23 +96,23 @@ impl Context {
     pub(crate) async fn controls_after_merge(
         &self,
         repository: &Repository,
-        runs: &[RunId],
+        plans: &[(WorkspaceId, RunId)],
         roots: &Proposals,
     ) -> Result<HashMap<RunId, (Forecast, Vec<Needed>)>, store::Error> {
         let authorizer = self.authorizer();
         let config = &authorizer.config;
         let mut found = HashMap::new();
         let has_controls = !(config.approvals.is_empty() && self.current_freezes().is_empty());
-        if runs.is_empty() || !has_controls && !self.store.has_flags().await? {
-            return Ok(found);
-        }
-        let runs = self.store.runs_with(runs).await?;
-        let ids = Vec::from_iter(runs.values().map(|run| run.workspace));
+        let ids = Vec::from_iter(plans.iter().map(|(workspace, _)| *workspace));
         let flags = self.store.flags(&ids).await?;
         let upstream = self.upstream_flags(&ids).await?;
-        if !has_controls && flags.is_empty() && upstream.is_empty() {
+        let is_affected =
+            |id: &WorkspaceId| has_controls || flags.contains_key(id) || upstream.contains_key(id);
+        let (ids, runs): (Vec<_>, Vec<_>) = plans.iter().filter(|(id, _)| is_affected(id)).copied().unzip();
+        if runs.is_empty() {
             return Ok(found);
         }
+        let runs = self.store.runs_with(&runs).await?;
         let workspaces = self.store.workspaces_with(&ids).await?;
         for run in runs.values() {
             let Some((plan, workspace)) = run.plan.as_ref().zip(workspaces.get(&run.workspace)) else {

@@ -40,10 +40,6 @@ pub(crate) async fn of_all(
     super::all(&select.push(" ORDER BY place").fetch_all(db).await?, read)
 }
 
-pub(crate) async fn exist(db: &mut Db) -> Result<bool, Error> {
-    Ok(query("SELECT place FROM flags LIMIT 1").optional::<i64>(db).await?.is_some())
-}
-
 /// Replaces the workspace's flags.
 pub(crate) async fn set(db: &mut Db, workspace: WorkspaceId, flags: &[Flag]) -> Result<(), Error> {
     query("DELETE FROM flags WHERE workspace = $1").bind(workspace.to_string()).execute(db).await?;

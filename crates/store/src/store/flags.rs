@@ -27,11 +27,6 @@ impl Records {
         Ok(found)
     }
 
-    /// Whether any workspace has a flag.
-    pub async fn has_flags(&self) -> Result<bool, Error> {
-        sql::flags::exist(&mut self.reader().await?).await
-    }
-
     /// The flags of one workspace, oldest first.
     pub async fn flags_of(&self, workspace: WorkspaceId) -> Result<Vec<Flag>, Error> {
         sql::flags::of(&mut self.reader().await?, workspace).await

@@ -1,7 +1,7 @@
 //! The problems of an overview that belong to no run.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use lifecycle::flag::Flag;
 use lifecycle::id::OrganizationId;
@@ -77,13 +77,19 @@ fn naming(mut item: OverviewItem, workspaces: &[&Workspace]) -> OverviewItem {
 /// One item for each action of a user, newest first. A flag is easy to forget, because no run need wait for it.
 pub(super) fn flags(statuses: &[(Workspace, Status)]) -> Vec<OverviewItem> {
     let mut groups: Vec<(&Flag, Vec<&Workspace>)> = Vec::new();
+    // The places of the groups that are about each change, or else run.
+    let mut of_work = HashMap::<_, Vec<usize>>::new();
     for (workspace, flag) in statuses.iter().flat_map(|(one, status)| {
         status.flags().filter(|flag| flag.kind.needs_attention()).map(move |flag| (one, flag))
     }) {
-        match groups.iter_mut().find(|(first, _)| first.has_cause_of(flag)) {
-            Some((_, members)) if members.last().is_some_and(|last| last.id == workspace.id) => {}
-            Some((_, members)) => members.push(workspace),
-            None => groups.push((flag, vec![workspace])),
+        let places = of_work.entry(flag.change.ok_or((flag.run, &flag.subject))).or_default();
+        match places.iter().find(|place| groups[**place].0.has_cause_of(flag)) {
+            Some(&place) if groups[place].1.last().is_some_and(|last| last.id == workspace.id) => {}
+            Some(&place) => groups[place].1.push(workspace),
+            None => {
+                places.push(groups.len());
+                groups.push((flag, vec![workspace]));
+            }
         }
     }
     groups.sort_by_key(|(flag, _)| Reverse(flag.at));
