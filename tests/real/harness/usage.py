@@ -28,6 +28,12 @@ def _stat(directory: Path) -> list[str]:
     return (directory / "stat").read_text().rpartition(")")[2].split()
 
 
+def process_seconds(pid: int) -> float:
+    """The CPU time of a process, without its children."""
+    # Linux's clock ID, as from clock_getcpuclockid(3).
+    return time.clock_gettime(~pid << 3 | 2)
+
+
 def _read_if_asleep(excluded: set[int]) -> _Reading | None:
     """None if a thread is running or waiting for the disk, or has just exited."""
     processes = {int(path.name) for path in Path("/proc").glob("[0-9]*")} - excluded
@@ -38,8 +44,7 @@ def _read_if_asleep(excluded: set[int]) -> _Reading | None:
             if any(_stat(thread)[0] in "RD" for thread in (directory / "task").iterdir()):
                 return None
             reaped = sum(map(int, _stat(directory)[13:15])) / TICKS_PER_SECOND
-            # Linux's clock ID for the CPU time of a process, as from clock_getcpuclockid(3).
-            seconds += reaped + time.clock_gettime(~pid << 3 | 2)
+            seconds += reaped + process_seconds(pid)
     except OSError:
         return None
     return _Reading(time.monotonic(), processes, seconds)
