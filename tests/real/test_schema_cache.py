@@ -360,3 +360,15 @@ def test_a_package_that_is_altered_after_its_verification_never_runs(daemon, mot
     assert "checksums" in run.confirm().expect("Apply Errored").log()
     assert moto.client("sns").list_topics()["Topics"] == []
     daemon.run("app").expect("Needs Confirmation").confirm().expect("Applied")
+
+
+@pytest.mark.slow
+def test_the_collector_runs_less_often_unless_the_workspace_has_its_own_setting(daemon, moto):
+    tells = 'resource "terraform_data" "this" {\nprovisioner "local-exec" { command = "echo at-$GOGC" }\n}\n'
+    files = {"main.tf": moto.provider() + CHILD + tells}
+    plain = {name: value for name, value in moto.env.items() if name != "GOGC"}
+    daemon.workspace("plain", files, environment=plain)
+    daemon.workspace("own", files, environment=plain | {"GOGC": "150"})
+    daemon.start()
+    assert "at-200" in daemon.apply("plain").log()
+    assert "at-150" in daemon.apply("own").log()

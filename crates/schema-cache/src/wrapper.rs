@@ -1,7 +1,7 @@
 //! Runs an engine command with the schemas that it needs. This is inside the run's isolation.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::io::{self, Read as _, Seek as _, Write as _};
 use std::os::fd::{AsRawFd as _, OwnedFd};
 use std::os::unix::process::CommandExt as _;
@@ -23,6 +23,12 @@ use crate::{evidence, grpc, obstacles};
 
 /// The hidden subcommand: `with-schemas WRAPPER PROGRAM ARGUMENTS…`, with a [`Wrapper`] in JSON.
 pub const WRAP: &str = "with-schemas";
+
+/// Go's collector takes a quarter of a large provider's start. Halving its work spends some of the memory that the cache saves.
+const LESS_COLLECTION: (&str, &str) = ("GOGC", "200");
+
+/// With a larger plan file, that would cost more memory than the cache saves, and an apply must not run out of it.
+const SMALL_PLAN_BYTES: u64 = 1 << 20;
 
 /// The input of the wrapper.
 #[derive(Serialize, Deserialize)]
@@ -106,16 +112,20 @@ struct Selection {
     swap: Swap,
     swap_file: PathBuf,
     refusal_file: PathBuf,
+    collects_less: bool,
 }
 
 impl Selection {
-    fn variables(&self) -> [(&str, &Path); 4] {
-        [
+    fn variables(&self) -> impl Iterator<Item = (&str, &OsStr)> {
+        let (name, value) = LESS_COLLECTION;
+        let paths: [(&str, &Path); 4] = [
             (SCHEMAS_VARIABLE, self.directory.path()),
             (STUB_VARIABLE, &self.stub),
             (SWAP_VARIABLE, &self.swap_file),
             (REFUSAL_VARIABLE, &self.refusal_file),
-        ]
+        ];
+        let paths = paths.map(|(name, path)| (name, path.as_os_str()));
+        paths.into_iter().chain(self.collects_less.then_some((name, OsStr::new(value))))
     }
 }
 
@@ -236,7 +246,9 @@ impl Wrapper {
         let process = fs::canonicalize("/proc/self")?;
         let binary =
             rustix::fs::open(process.join("exe"), OFlags::PATH, Mode::empty()).map_err(io::Error::from)?;
+        let is_large = self.plan.metadata().is_ok_and(|plan| plan.len() > SMALL_PLAN_BYTES);
         Ok(Selection {
+            collects_less: !is_large && env::var_os(LESS_COLLECTION.0).is_none(),
             swap,
             swap_file,
             refusal_file: self.refusal_file(),
