@@ -1,6 +1,7 @@
 """Compares runs with each cloud's provider, from a local zip, with the same commands run by hand."""
 
 import argparse
+import json
 import os
 import shutil
 import threading
@@ -13,7 +14,7 @@ from statistics import median
 from typing import Protocol
 
 from harness import reference
-from harness.aws import Moto
+from harness.aws import STATE_BUCKET, Moto
 from harness.clouds import Azure, Cloud, Google
 from harness.daemon import Daemon
 from harness.tools import CLOUDS, PACKED, Engine, filesystem_mirror
@@ -30,6 +31,31 @@ resource "aws_ssm_parameter" "revision" {
   value = "REVISION"
 }
 """
+ALIAS = """
+provider "aws" {
+  alias                      = "REGION"
+  region                     = "REGION"
+  skip_requesting_account_id = true
+}
+
+resource "aws_ssm_parameter" "REGION" {
+  provider = aws.REGION
+  name     = "regional"
+  type     = "String"
+  value    = "constant"
+}
+"""
+ALIASES = "".join(
+    ALIAS.replace("REGION", region) for region in ("us-east-2", "us-west-2", "eu-west-1", "eu-central-1")
+)
+UNCHANGED = """
+resource "aws_ssm_parameter" "unchanged" {
+  count = 500
+  name  = "unchanged-${count.index}"
+  type  = "String"
+  value = "constant"
+}
+"""
 LOCK_FILE = ".terraform.lock.hcl"
 COMMANDS = ("init -input=false", "plan -out=plan", "show -json plan", "apply plan")
 SAMPLE_SECONDS = 0.1
@@ -38,6 +64,10 @@ HAS_SHA_INSTRUCTIONS = bool({"sha_ni", "sha2"} & set(Path("/proc/cpuinfo").read_
 # Ratios to a warm directory.
 TARGETS = {
     "aws": {"elapsed s": 0.28 if HAS_SHA_INSTRUCTIONS else 0.25, "CPU s": 0.35, "peak MB": 0.5},
+    "s3": {"elapsed s": 0.20, "peak MB": 0.5},
+    # Most of the memory is that of five processes of the provider, which a run by hand has too.
+    "aliases": {"elapsed s": 0.35},
+    "unchanged": {"elapsed s": 0.50, "peak MB": 0.5},
     "google": {"elapsed s": 0.55},
     "azure": {"elapsed s": 0.55},
     "none": {"elapsed s": 1.2},
@@ -110,6 +140,27 @@ class Parameter:
 
     def verify(self, name: str, revision: int) -> None:
         assert self.moto.client("ssm").get_parameter(Name=name)["Parameter"]["Value"] == str(revision)
+
+
+class InBucket(Parameter):
+    """Each variant has a state of its own in S3. All of them also manage the resources in `constant`."""
+
+    def __init__(self, moto: Moto, constant: str = "") -> None:
+        super().__init__(moto)
+        self.constant = constant
+        moto.reset()
+
+    def files(self, name: str, revision: int) -> dict[str, str]:
+        backend = self.moto.backend(bucket=STATE_BUCKET, key=name)
+        return super().files(name, revision) | {"backend.tf": backend, "constant.tf": self.constant}
+
+    def share_state(self) -> None:
+        """Gives the other variants the constant resources, which Signalbox has created."""
+        s3 = self.moto.client("s3")
+        state = json.load(s3.get_object(Bucket=STATE_BUCKET, Key="signalbox")["Body"])
+        state["resources"] = [resource for resource in state["resources"] if resource["name"] != "revision"]
+        for name in ("fresh", "warm"):
+            s3.put_object(Bucket=STATE_BUCKET, Key=name, Body=json.dumps(state))
 
 
 class Reference:
@@ -216,16 +267,19 @@ class Benchmark:
         return steps
 
 
-def measure(benchmark: Benchmark, rounds: int) -> dict[str, list[Cost]]:
-    variants = [benchmark.signalbox, benchmark.fresh, benchmark.warm]
+def measure(benchmark: Benchmark, rounds: int, has_fresh: bool) -> dict[str, list[Cost]]:
+    by_hand = [benchmark.fresh, benchmark.warm] if has_fresh else [benchmark.warm]
+    variants = [benchmark.signalbox, *by_hand]
     samples: dict[str, list[Cost]] = {variant.__name__: [] for variant in variants}
     samples["cold cache"] = [benchmark.measure(benchmark.signalbox, 0)]
     if isinstance(benchmark.configuration, Reference):
         benchmark.share_state()
+    elif isinstance(benchmark.configuration, InBucket):
+        benchmark.configuration.share_state()
     elif isinstance(benchmark.configuration, Labelled):
         # Only updates are timed: the Azure provider waits 20 seconds after it creates a group.
-        benchmark.fresh(0)
-        benchmark.warm(0)
+        for variant in by_hand:
+            variant(0)
     for revision in range(1, rounds + 1):
         for variant in variants:
             name = variant.__name__
@@ -246,7 +300,7 @@ def report(samples: dict[str, list[Cost]], targets: dict[str, float]) -> bool:
     print('\n"cold cache" is the first Signalbox run. It is not part of the ratios.')
     is_met = True
     for name, description in (("fresh", "fresh checkout"), ("warm", "warm directory")):
-        for row in TOTALS:
+        for row in TOTALS if name in samples else ():
             target = targets.get(row) if name == "warm" else None
             pairs = zip(samples["signalbox"], samples[name], strict=True)
             ratios = [ours.totals[row] / theirs.totals[row] for ours, theirs in pairs]
@@ -261,8 +315,9 @@ def main() -> None:
     parser.add_argument(
         "--rounds", type=int, help="runs of each variant (default: 3, or 21 without a provider)"
     )
+    parser.add_argument("--no-fresh", action="store_true", help="leave out the fresh checkout")
     which = parser.add_mutually_exclusive_group()
-    which.add_argument("--only", nargs="+", choices=TARGETS, default=TARGETS, help="the providers to measure")
+    which.add_argument("--only", nargs="+", choices=TARGETS, default=TARGETS, help="the cases to measure")
     which.add_argument("--reference", action="store_true", help="use the reference configuration")
     arguments = parser.parse_args()
     if arguments.rounds is not None and arguments.rounds < 1:
@@ -273,6 +328,9 @@ def main() -> None:
         moto = stack.enter_context(closing(Moto(directory / "moto.log")))
         configurations: dict[str, Callable[[], Configuration]] = {
             "aws": lambda: Parameter(moto),
+            "s3": lambda: InBucket(moto),
+            "aliases": lambda: InBucket(moto, ALIASES),
+            "unchanged": lambda: InBucket(moto, UNCHANGED),
             "google": lambda: Labelled(stack.enter_context(closing(Google()))),
             "azure": lambda: Labelled(stack.enter_context(closing(Azure(directory)))),
             "none": NoProvider,
@@ -282,7 +340,7 @@ def main() -> None:
             benchmark = Benchmark(directory / name, moto, configurations[name]())
             versions = benchmark.terraform(directory / name / "warm", "version").stdout
             print(f"\n== {name}, {os.cpu_count()} cores\n{versions.strip()}")
-            samples = measure(benchmark, arguments.rounds or ROUNDS.get(name, 3))
+            samples = measure(benchmark, arguments.rounds or ROUNDS.get(name, 3), not arguments.no_fresh)
             benchmark.daemon.stop()
             is_met &= report(samples, TARGETS.get(name, {}))
     raise SystemExit(0 if is_met else 1)
