@@ -38,7 +38,7 @@ pub(crate) fn engine() -> Engine {
     if program().ends_with("tofu") { Engine::Tofu } else { Engine::Terraform }
 }
 
-fn registry() -> &'static str {
+pub(crate) fn registry() -> &'static str {
     if engine() == Engine::Tofu { "registry.opentofu.org" } else { "registry.terraform.io" }
 }
 
