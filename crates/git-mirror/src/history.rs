@@ -101,7 +101,7 @@ impl Mirror {
         to: &str,
     ) -> Result<[Vec<(String, String)>; 2], Error> {
         let listed =
-            self.text(&["diff-tree", "-r", "-z", "--no-abbrev", "--no-renames", from, to, "--"]).await?;
+            self.answer(&["diff-tree", "-r", "-z", "--no-abbrev", "--no-renames", from, to, "--"]).await?;
         let is_file =
             |entry: &Entry<'_>| is_configuration_file(entry.path) && ![LINK, SUBMODULE].contains(&entry.mode);
         let mut sides = [Vec::new(), Vec::new()];

@@ -135,7 +135,10 @@ pub fn handovers<'a>(
     let destroyed = Vec::from_iter(destroyed.iter().map(|object| (object, has_left(object))));
     let mut earlier = BTreeMap::new();
     let mut found = Vec::new();
-    for file in new.iter().filter(|file| directory_of(file.path) != own) {
+    // Each plan of a wide change gets the files of all its roots, so most must not be parsed.
+    let has_any_left = destroyed.iter().any(|(_, has_left)| *has_left);
+    let may_take = |file: &&File<'_>| has_any_left || file.text.contains("import");
+    for file in new.iter().filter(|file| directory_of(file.path) != own).filter(may_take) {
         let directory = directory_of(file.path);
         for block in declarations(*file) {
             for (object, _) in destroyed.iter().filter(|(object, has_left)| block.takes(object, *has_left)) {

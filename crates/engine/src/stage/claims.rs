@@ -122,7 +122,7 @@ async fn of_code(
             let applied =
                 standings.get(&other).and_then(|standing| standing.baseline.rollout.doubts.proven());
             // After an import, the state tells. After a move without one, the other workspace has created an empty copy.
-            let applied = applied.filter(|applied| !(is_move && *applied == commit));
+            let applied = applied.filter(|_| !is_move);
             found.push((ground, Some(other), unapplied(repository, applied, &commit, &handovers).await?));
         }
     }
