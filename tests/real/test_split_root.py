@@ -60,6 +60,8 @@ def start(daemon, forge, moto, files, workspaces=WORKSPACES):
     daemon.remove_workspace("app")
     daemon.extra_config += workspaces
     daemon.reload()
+    # A new workspace plans only the pushes after the first commit that it sees.
+    daemon.cli("vcs", "sync")
 
 
 def propose(daemon, forge, branch, files):
@@ -207,3 +209,21 @@ def test_moving_a_state(daemon, forge, moto, terraform, tmp_path, backend):
 
     for root in ROOTS:
         run_of(daemon, root, commit).ends("No Changes")
+
+
+def test_a_moved_block_counts_whatever_the_other_workspace_has_applied_since(daemon, forge, moto):
+    network = 'resource "aws_vpc" "main" { cidr_block = "10.0.0.0/16" }\n'
+    workspaces = "".join(f'workspace "{name}" {{ working_directory = "{name}" }}\n' for name in ROOTS)
+    roots = {f"{name}/main.tf": moto.provider() + STAYS for name in ROOTS}
+    start(daemon, forge, moto, roots | {"app/network.tf": network}, workspaces)
+    daemon.apply("storage")
+    daemon.cli("workspace", "lock", "app")
+
+    moved = push(daemon, forge, {"app/network.tf": "", "storage/network.tf": network})
+    run_of(daemon, "storage", moved).ends("Applied")
+    later = push(daemon, forge, {"storage/later.tf": STAYS.replace("stays", "later")})
+    run_of(daemon, "storage", later).ends("Applied")
+    daemon.cli("workspace", "unlock", "app")
+
+    waiting = run_of(daemon, "app", moved).waits_for(CLAIMED)
+    assert "aws_vpc.main, whose code has moved to workspace storage" in waiting.text()

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::id::WorkspaceId;
-use crate::readiness::HIDDEN;
+use crate::names::HIDDEN;
 
 const MAX_LISTED: usize = 5;
 

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+/// Stands for the name of a workspace that the reader may not read.
+pub const HIDDEN: &str = "(hidden)";
+
 /// The maximum size of a variable's HCL literal, in bytes.
 pub const MAX_LITERAL_BYTES: usize = 1 << 20;
 

@@ -25,9 +25,7 @@ use crate::catalog::{self, Description};
 use crate::confirmation::Reason;
 use crate::consent::Decision;
 use crate::controls::Controls;
-
-/// Stands for the name of a workspace that the reader may not read.
-pub const HIDDEN: &str = "(hidden)";
+pub use crate::names::HIDDEN;
 
 /// The status of a plan that lacks approvals.
 pub const NEEDS_APPROVAL: &str = "Needs Approval";

@@ -81,7 +81,7 @@ pub(crate) async fn inventory_tracks_workspace_changes(store: Store) {
     assert_eq!(scan().await, [inventory]);
     store.delete_workspace(app.id, at(9)).await.unwrap();
     assert_eq!(scan().await, []);
-    assert_eq!(store.imports(None).await.unwrap(), []);
+    store.scan_objects(&mut |id, _| panic!("{id} was removed")).await.unwrap();
 }
 
 pub(crate) async fn resource_history_matches_whole_addresses(store: Store) {
