@@ -53,7 +53,9 @@ def test_a_team_ships_without_an_owner(daemon, repository):
     number = repository.open("add")
     # The shop has a merged root, which the pull request could edit as well. Payments has none.
     wait_for("the workspaces", lambda: "teams-shop-cache" in says(None, "workspace", "list"))
-    wait_for("the shop's plan", lambda: [one for one in runs(daemon, "teams-shop-cache") if one["has-changes"]])
+    wait_for(
+        "the shop's plan", lambda: [one for one in runs(daemon, "teams-shop-cache") if one["has-changes"]]
+    )
     assert runs(daemon, DB) == []
     says("pat", *set_secret, stdin="hunter22")
     approve = [{"42": str(number), "FULL_HASH": head}.get(word, word) for word in approve]

@@ -5,8 +5,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::OnceCell;
 
-use crate::git::{Error, Mirror};
-
 /// All answers are forgotten when they and their questions exceed this size.
 const MAX_BYTES: usize = 8 << 20;
 
@@ -31,6 +29,21 @@ impl Answers {
         }
     }
 
+    /// The known answer, or that of `ask`. Concurrent callers share one call. A failure is not remembered.
+    pub(crate) async fn get<E>(
+        &self,
+        question: String,
+        ask: impl Future<Output = Result<String, E>>,
+    ) -> Result<Arc<str>, E> {
+        let answer = self.lock().answers.entry(question.clone()).or_default().clone();
+        let ask = || async move {
+            let text = ask.await;
+            self.count(question.len() + text.as_ref().map_or(0, String::len));
+            text.map(Arc::from)
+        };
+        answer.get_or_try_init(ask).await.cloned()
+    }
+
     fn count(&self, bytes: usize) {
         let mut known = self.lock();
         known.bytes += bytes;
@@ -43,20 +56,5 @@ impl Answers {
     /// Ignores poisoning, because a panic cannot leave a wrong answer.
     fn lock(&self) -> MutexGuard<'_, Known> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Mirror {
-    /// Like [`Self::text`], for arguments that name commits by their hashes. Concurrent callers share one process. A failure is
-    /// not remembered.
-    pub(crate) async fn answer(&self, arguments: &[&str]) -> Result<Arc<str>, Error> {
-        let question = arguments.join("\0");
-        let answer = self.answers.lock().answers.entry(question.clone()).or_default().clone();
-        let ask = async || {
-            let text = self.text(arguments).await;
-            self.answers.count(question.len() + text.as_ref().map_or(0, String::len));
-            text.map(Arc::from)
-        };
-        answer.get_or_try_init(ask).await.cloned()
     }
 }

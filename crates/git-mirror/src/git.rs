@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -133,6 +134,11 @@ impl Mirror {
 
     pub(crate) async fn text(&self, arguments: &[&str]) -> Result<String, Error> {
         Ok(String::from_utf8_lossy(&self.read(arguments, &[]).await?).trim_end_matches('\n').to_owned())
+    }
+
+    /// Like [`Self::text`], but remembered. The arguments must name commits by their hashes.
+    pub(crate) async fn answer(&self, arguments: &[&str]) -> Result<Arc<str>, Error> {
+        self.answers.get(arguments.join("\0"), self.text(arguments)).await
     }
 }
 

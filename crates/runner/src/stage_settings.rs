@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use lifecycle::StageError;
-use lifecycle::hook::Hook;
+use lifecycle::hook::{Hook, HookPoint};
 use serde::{Deserialize, Serialize};
 use versions::Engine;
 
@@ -175,5 +175,15 @@ impl StageSettings {
                 path.display()
             ))),
         }
+    }
+
+    /// The file of the variables that may turn off TLS between the engine and its providers, unless this stage needs it.
+    pub(crate) fn plain_sockets(&self, run_dir: &RunDir) -> Option<PathBuf> {
+        // These hooks may install other providers.
+        let installs = |hook: &Hook| matches!(hook.when, HookPoint::AfterInit | HookPoint::BeforePlan);
+        let is_safe = self.has_private_sockets
+            && !self.hooks.iter().any(installs)
+            && !self.environment.contains_key(provider_cache::PLAIN_SOCKETS_VARIABLE);
+        is_safe.then(|| provider_cache::plain_sockets_file(&run_dir.providers()))
     }
 }

@@ -8,7 +8,6 @@ use lifecycle::cli_args::{self, Command, SUPPRESS_FORGET_ERRORS};
 use lifecycle::option_kinds::duration_text;
 use lifecycle::state_edit::StateEdit;
 
-use super::provider_cache::plain_sockets;
 use super::subcommand::{Subcommand, fails_after_forgetting};
 use crate::job::{Plan, Setup};
 use crate::refresh;
@@ -140,7 +139,7 @@ impl Commands<'_> {
         }
         plan.continue_on = vec![0, 2];
         plan.must_write = vec![run_dir.plan()];
-        plan.extra_environment = plain_sockets(run_dir, stages);
+        plan.extra_environment = stages.plain_sockets(run_dir);
         plan.exclusive = Some(run_dir.slot_lock());
         steps.extend([plan, self.show()]);
         if job.provider_schemas {
@@ -166,7 +165,7 @@ impl Commands<'_> {
         // The confirmed plan has shown what is forgotten.
         step.arguments
             .extend(fails_after_forgetting(engine, version).then(|| SUPPRESS_FORGET_ERRORS.to_owned()));
-        step.extra_environment = plain_sockets(self.run_dir, self.stages);
+        step.extra_environment = self.stages.plain_sockets(self.run_dir);
         step.arguments.extend_from_slice(&self.stages.options.apply);
         step.arguments.push(self.run_dir.plan().display().to_string());
         step

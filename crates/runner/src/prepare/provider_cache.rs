@@ -1,14 +1,11 @@
 //! The step that links a run's providers from the shared cache before `terraform init`.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use cli_config::ReadScope;
 use executor::Step;
 use lifecycle::StageError;
-use lifecycle::hook::{Hook, HookPoint};
-use provider_cache::{
-    InstallRequest, PLAIN_SOCKETS_VARIABLE, QUIET_INIT, Sandbox, SelfTest, Shortcuts, Subject,
-};
+use provider_cache::{InstallRequest, QUIET_INIT, Sandbox, SelfTest, Shortcuts, Subject};
 
 use super::setup::CLI_CONFIG;
 use super::{confinement, environment, schemas};
@@ -76,18 +73,8 @@ pub(super) fn request(
         schemas: schemas::reader(runner, job, run_dir, stages),
         shortcuts: Shortcuts::Earned(self_test(runner, run_dir, stages.terraform()).into()),
         init: Options::for_provider_cache(&stages.options.init),
-        has_private_sockets: plain_sockets(run_dir, stages).is_some(),
+        has_private_sockets: stages.plain_sockets(run_dir).is_some(),
     })
-}
-
-/// The file of the variables that may turn off TLS between the engine and its providers, unless this stage needs it.
-pub(super) fn plain_sockets(run_dir: &RunDir, stages: &StageSettings) -> Option<PathBuf> {
-    // These hooks may install other providers.
-    let installs = |hook: &Hook| matches!(hook.when, HookPoint::AfterInit | HookPoint::BeforePlan);
-    let is_safe = stages.has_private_sockets
-        && !stages.hooks.iter().any(installs)
-        && !stages.environment.contains_key(PLAIN_SOCKETS_VARIABLE);
-    is_safe.then(|| provider_cache::plain_sockets_file(&run_dir.providers()))
 }
 
 fn self_test(runner: &Runner, run_dir: &RunDir, terraform: Terraform) -> SelfTest {
