@@ -100,9 +100,10 @@ async fn refs_changes_and_module_calls_are_read() {
         mirror.path(),
         &format!("rm -f objects/{0}/{1}; echo damaged > objects/{0}/{1}", &tree[..2], &tree[2..]),
     );
-    assert!(mirror.changed_paths(&first, &second).await.is_err());
+    // The answer for the other direction is remembered.
+    assert!(mirror.changed_paths(&second, &first).await.is_err());
     mirror.fetch(&access, false).await.unwrap();
-    assert_eq!(mirror.changed_paths(&first, &second).await.unwrap(), paths);
+    assert_eq!(mirror.changed_paths(&second, &first).await.unwrap(), paths);
 }
 
 /// What the watcher can learn from a tree.
