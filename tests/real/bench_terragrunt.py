@@ -2,7 +2,6 @@
 
 import argparse
 import shutil
-import tempfile
 from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
@@ -13,6 +12,7 @@ from bench_vcs import count_runs, query, report
 from harness.aws import Moto
 from harness.daemon import Daemon
 from harness.forge_stubs import GitHub
+from harness.http_backend import HttpBackend
 from harness.terragrunt import APP, repository, terragrunt
 from harness.tools import Engine
 from harness.usage import CpuMeter, own_cpu_seconds, step_seconds
@@ -29,7 +29,7 @@ resource "aws_sns_topic" "events" {
 TARGETS = {"random": 1.0, "aws": 0.8}
 
 
-def measure(count: int, rounds: int, states: Path, moto: Moto | None) -> bool:
+def measure(count: int, rounds: int, states: HttpBackend, moto: Moto | None) -> bool:
     provider = "aws" if moto else "random"
     home, apps = Path.home() / provider, ["app", *(f"app-{number}" for number in range(count - 3))]
     terraform, daemon = Engine(home / "terraform"), Daemon(home / "daemon")
@@ -39,7 +39,7 @@ def measure(count: int, rounds: int, states: Path, moto: Moto | None) -> bool:
 
     def files(owner: str) -> dict[str, str]:
         units = {f"live/{name}/terragrunt.hcl": APP for name in apps}
-        return repository("local", {"path": f"{states}/{provider}/{owner}/KEY"}) | units
+        return repository("http", {"address": f"{states.url}/{provider}/{owner}/KEY"}) | units
 
     bare = write_files(home / "bare", files("bare"))
     execute("git", "init", bare)
@@ -102,9 +102,9 @@ if __name__ == "__main__":
     parser.add_argument("--aws-units", type=int, default=6, help="0 skips them")
     parser.add_argument("--rounds", type=int, default=3)
     arguments = parser.parse_args()
-    with tempfile.TemporaryDirectory() as scratch:
-        is_met = measure(arguments.units, arguments.rounds, Path(scratch), None)
+    with closing(HttpBackend()) as backend:
+        is_met = measure(arguments.units, arguments.rounds, backend, None)
         if arguments.aws_units:
             with closing(Moto(Path.home() / "moto.log")) as server:
-                is_met &= measure(arguments.aws_units, arguments.rounds, Path(scratch), server)
+                is_met &= measure(arguments.aws_units, arguments.rounds, backend, server)
     raise SystemExit(0 if is_met else 1)
