@@ -3,6 +3,7 @@
 import pytest
 
 from harness.places import WITHOUT_MOUNTS
+from harness.tools import PACKED, filesystem_mirror
 
 VARIABLE = "TF_DISABLE_PLUGIN_TLS"
 PET = {
@@ -13,6 +14,11 @@ resource "random_pet" "this" {{
 """
 }
 HOOK = 'hook "own" {\nwhen = "after_init"\ncommand = "true"\n}\n'
+
+
+@pytest.fixture(autouse=True)
+def cached_providers(daemon):
+    daemon.terraformrc(filesystem_mirror(PACKED))
 
 
 def is_plain(daemon, workspace):
