@@ -57,7 +57,10 @@ def test_entries_are_sentences_that_filters_and_words_find(daemon):
         "owner created the sensitive variable db_password of spare",
         "owner created the workspace spare",
     ]
-    assert sentences(daemon, "workspace=sp*,no?") == sentences(daemon, "workspace=spare")
+    assert sentences(daemon, "workspace=sp*,spar?") == sentences(daemon, "workspace=spare")
+    with pytest.raises(HTTPError, match="422") as refused:
+        page(daemon, "audit?workspace=sp*,prdo")
+    assert b"no workspace matches" in refused.value.read()
     exported = [json.loads(line) for line in daemon.cli("audit", "--workspace", "pr*").stdout.splitlines()]
     [applied] = [entry["facts"] for entry in exported if entry["action"] == "run.apply"]
     assert applied == {"confirmed-by": ["ada", "bob"], "queued-by": "ada", "title": "Release 1.1"}
