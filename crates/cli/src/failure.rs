@@ -3,7 +3,7 @@
 use std::io;
 use std::process::ExitCode;
 
-use client::{ClientError, Problems, Run};
+use client::{ClientError, Run};
 use lifecycle::State;
 use sentinel::ErrorKind;
 
@@ -142,14 +142,7 @@ impl Failure {
 
     /// The message as one line, sanitized for the terminal.
     pub fn message(&self) -> String {
-        let text = match self {
-            // A place in the request means nothing to someone who typed a command.
-            Self::Client(ClientError::Invalid(Problems(all))) if !all.is_empty() => {
-                Vec::from_iter(all.iter().map(|problem| problem.detail.as_str())).join("; ")
-            }
-            _ => self.to_string(),
-        };
-        terminal::line(&text)
+        terminal::line(&self.to_string())
     }
 
     /// The multi-line rendering with a source snippet, for Sentinel errors.
