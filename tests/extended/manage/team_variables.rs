@@ -255,7 +255,8 @@ async fn variable_file_of_an_unwatched_repository_holds_the_plan() {
     let first = forge.push_as("Dev", &[("prod.tfvars", "password = \"a\"")]);
     let second = forge.push_as("Dev", &[("prod.tfvars", "password = \"a\"\nsize = \"of-file\"")]);
     let source = forge.source().replace("ref = \"main\"", &format!("ref = {first:?}"));
-    let net = format!("workspace \"net\" {{\n{source}\n{IN_PAYMENTS}\nvar_files = [\"prod.tfvars\"]\n}}");
+    let settings = "var_files = [\"prod.tfvars\"]\naccess = { operators = \"write\" }";
+    let net = format!("workspace \"net\" {{\n{source}\n{IN_PAYMENTS}\n{settings}\n}}");
     let world = setup.block(&forge.connection()).block(PROJECTS).block(&net).start();
     team(&world, "variable set size of-team -w net");
     world.auto_applies("net", "Applied").await;
