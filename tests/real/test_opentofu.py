@@ -70,13 +70,13 @@ def test_each_table_of_the_pg_backend_is_a_state(daemon, tmp_path):
     def error(name):
         return daemon.run(name).expect("Plan Errored").show()["error"]
 
-    def forget_table(name, table):
-        """Restarts the daemon with a binding as earlier releases stored it, which names no table."""
+    def forget_table(name):
+        """Restarts the daemon with a binding as an upgrade leaves that of format 7, which names no table."""
         parts = ("pg", "default", "$PGHOST=127.0.0.1", f"$PGPORT={postgres.port}", "$PGDATABASE=postgres")
         identity = "\0".join((*parts, "schema_name=terraform_remote_state"))
         statement = f"""
             UPDATE workspaces SET backend_fingerprint = '{hashlib.sha256(identity.encode()).hexdigest()}',
-            backend_description = replace(backend_description, ', table_name {table}', '')
+            backend_parts = json_set(backend_parts, '$.namespaces', json_array())
             WHERE name = '{name}'
         """
         daemon.stop()
@@ -99,7 +99,7 @@ def test_each_table_of_the_pg_backend_is_a_state(daemon, tmp_path):
         daemon.apply("own")
         assert "belongs to another workspace (own)" in error("copy")
 
-        forget_table("own", "own")
+        forget_table("own")
         assert "may belong to another workspace (own)" in error("copy")
         daemon.run("own").expect("No Changes")
         assert daemon.outputs("own") == {"name": "db"}
@@ -108,7 +108,7 @@ def test_each_table_of_the_pg_backend_is_a_state(daemon, tmp_path):
             assert daemon.apply(name).show()["error"] is None
         assert "belongs to another workspace (usual)" in error("url")
 
-        forget_table("usual", "states")
+        forget_table("usual")
         write_files(daemon.directory / "sources/url", {"more.tf": 'resource "terraform_data" "c" {}'})
         daemon.cli("run", "discard", daemon.run("url", "--auto-apply").waits_for("shared-state").id)
         # The earliest releases recorded no lineage.

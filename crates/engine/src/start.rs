@@ -63,10 +63,10 @@ impl Engine {
     async fn start_actors(mut parts: Parts) -> Result<(Self, JoinHandle<()>), StartError> {
         let derived = derived::load(&parts.store).await?;
         parts.config = derived::expanded(&parts.config, &derived);
+        crate::upgrade::take_steps_before_sync(&parts.store, &parts.config).await?;
         ConfigAudit { store: &parts.store, now: (parts.clock)() }.start(&parts.config).await?;
         let authz = AuthorizerCache::load(parts.store.records().clone(), parts.config.clone()).await?;
         let context = Arc::new(Context::new(parts, authz, derived));
-        crate::upgrade::take_step_before_sync(&context.store).await?;
         // The workspaces must exist before the daemon reports that it is ready.
         context.settings.sync().await?;
         derived::prune(&context.settings).await?;

@@ -70,7 +70,8 @@ impl Reader {
             }
             if let Some(store::StateStorage::Backend(_)) = workspace.state_storage {
                 let backend = self.api.store().state_binding(workspace.id).await?.backend;
-                document.attributes.signalbox.state_location = backend.map(|location| location.description);
+                document.attributes.signalbox.state_location =
+                    backend.map(|location| location.parts.to_string());
             }
         }
         Ok(One::from(document).including(included))

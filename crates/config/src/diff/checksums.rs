@@ -6,11 +6,11 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 
-use super::settings::{self, DIGEST_PREFIX, DISCOVERED_BY};
+use super::settings::{self, DIGEST_PREFIX};
 use super::{BlockChange, Blocks, Settings, block_changes, shown};
 use crate::model::Config;
 
-/// In place of a block, identifies the key. Checksums of format 7 and earlier lack it.
+/// In place of a block, identifies the key.
 const HEADER: &str = "";
 
 /// The one setting that is stored as it is, so that the log can name who joined or left a team.
@@ -63,13 +63,9 @@ impl Checksums {
         }
         let mut old: Packed<'_> = serde_json::from_str(&self.0)?;
         let mut new: Packed<'_> = serde_json::from_str(&new.0)?;
-        let old_header = old.remove(HEADER).map(RawValue::get);
-        let has_other_key = old_header != new.remove(HEADER).map(RawValue::get);
+        let has_other_key = old.remove(HEADER).map(RawValue::get) != new.remove(HEADER).map(RawValue::get);
         let mut before = unpack_differing(&old, &new)?;
         let after = unpack_differing(&new, &old)?;
-        if old_header.is_none() {
-            convert_format_7(&mut before, &after);
-        }
         if has_other_key {
             assume_same_hidden_values(&mut before, &after);
         }
@@ -107,26 +103,6 @@ fn unpack_differing(blocks: &Packed<'_>, others: &Packed<'_>) -> serde_json::Res
         .filter(|(address, block)| others.get(*address).is_none_or(|other| other.get() != block.get()))
         .map(|(address, block)| Ok((address.clone(), serde_json::from_str::<Settings>(block.get())?)))
         .collect()
-}
-
-/// Takes what that format did not record from the new checksums: discovered workspaces, members, and some flags that are off.
-fn convert_format_7(old: &mut Blocks, new: &Blocks) {
-    let off = checksum("false");
-    for (address, settings) in new {
-        if settings.contains_key(DISCOVERED_BY) {
-            old.entry(address.clone()).or_insert_with(|| settings.clone());
-        }
-        let Some(block) = old.get_mut(address) else { continue };
-        for (name, value) in settings {
-            let is_same = match block.get(name) {
-                Some(stored) => name == MEMBERS && *stored == checksum(value),
-                None => *value == off && ["confirm_first_plan", "forge_reviews"].contains(&name.as_str()),
-            };
-            if is_same {
-                block.insert(name.clone(), value.clone());
-            }
-        }
-    }
 }
 
 /// Checksums that were made with another key, or with none, cannot be compared.

@@ -34,7 +34,7 @@ use crate::values::{HttpHost, Pattern, TokenDigest};
 pub(super) const DIGEST_PREFIX: &str = "#";
 
 /// The label of a discovered workspace's block.
-pub(super) const DISCOVERED_BY: &str = "discovered_by";
+const DISCOVERED_BY: &str = "discovered_by";
 
 /// Marks a discovered workspace whose directory was deleted.
 pub(super) const DELETED: &str = "deleted";

@@ -53,10 +53,9 @@ pub(super) async fn of_plan(
     }
     // The baseline may lack the location's namespaces. Without this option, the binding refuses a move to another one.
     if let Some(Target::Backend(location)) = &target
-        && location.broad != location.exact.fingerprint
         && !run.options.allow_new_state
     {
-        basis.respelled.push(location.broad.to_string());
+        basis.respelled.extend(location.less_exact().map(|digest| digest.to_string()));
     }
     if let Some(Target::Backend(location)) = &target
         && !run.facts.plan_only
@@ -84,7 +83,7 @@ fn location(target: Target) -> (String, Values) {
     match target {
         Target::Daemon(name) => fingerprints::of_terraform_workspace(&name),
         Target::Backend(location) => {
-            let values = fingerprints::named([("the backend", format!("({})", location.exact.description))]);
+            let values = fingerprints::named([("the backend", format!("({})", location.exact.parts))]);
             (location.exact.fingerprint.to_string(), values)
         }
     }

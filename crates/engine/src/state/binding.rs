@@ -7,7 +7,7 @@ use serde::Deserialize;
 use source_fetch::{DetectedStorage, FetchReport};
 use store::{Run, Store, Workspace};
 
-use super::location::{Backend, Location};
+use super::location::{Backend, Location, Relation};
 use lifecycle::StageError;
 use runner::run_files::read_json;
 use runner::{Mask, Workdir};
@@ -77,19 +77,21 @@ impl Target {
             }
             Self::Backend(location) => location,
         };
-        let now = &location.exact.description;
-        let is_refined = bound.backend.as_ref().is_some_and(|before| location.refines(before));
-        match bound.backend {
-            _ if is_refined => {}
-            Some(before) if before.fingerprint == location.exact.fingerprint => return Ok(()),
-            Some(before) if !run.options.allow_new_state => {
-                return Err(StageError::Permanent(format!(
-                    "the backend location changed from ({}) to ({now}); restore the backend settings, or migrate the state \
-                     and run `signalbox run start {} --allow-new-state`",
-                    before.description, workspace.name
-                )));
+        let now = &location.exact.parts;
+        let mut is_refined = false;
+        if let Some(before) = bound.backend {
+            match location.relation_to(&before) {
+                Relation::Same => return Ok(()),
+                Relation::MoreExact => is_refined = true,
+                Relation::Other if run.options.allow_new_state => {}
+                Relation::Other => {
+                    return Err(StageError::Permanent(format!(
+                        "the backend location changed from ({}) to ({now}); restore the backend settings, or migrate the \
+                         state and run `signalbox run start {} --allow-new-state`",
+                        before.parts, workspace.name
+                    )));
+                }
             }
-            _ => {}
         }
         if let Some(owner) = possible_owner(store, workspace.id, &location).await? {
             return Err(StageError::Permanent(format!(
@@ -118,12 +120,10 @@ async fn possible_owner(
     id: WorkspaceId,
     location: &Location,
 ) -> Result<Option<WorkspaceId>, store::Error> {
-    if location.broad == location.exact.fingerprint {
-        return Ok(None);
-    }
-    let Some(owner) = store.other_owner(id, location.broad).await? else { return Ok(None) };
+    let Some(fingerprint) = location.less_exact() else { return Ok(None) };
+    let Some(owner) = store.other_owner(id, fingerprint).await? else { return Ok(None) };
     let bound = store.state_binding(owner).await?.backend;
-    Ok(bound.is_some_and(|bound| location.refines(&bound)).then_some(owner))
+    Ok(bound.is_some_and(|bound| location.relation_to(&bound) == Relation::MoreExact).then_some(owner))
 }
 
 /// What the users of `reader` may be told about a location's owner.

@@ -6,36 +6,62 @@ use std::path::{Path, PathBuf};
 use module_reader::{Namespace, S3_ENDPOINT};
 use serde::Deserialize;
 use serde_json::Value;
-use store::{BackendLocation, Digest};
+use store::{BackendLocation, Digest, LocationPart, LocationParts};
 use url::Url;
 
 use super::pg_database;
-
-/// In a description, this and the name precede the namespaces.
-const WORKSPACE: &str = "Terraform workspace";
 
 /// The location of a run's state.
 #[derive(Clone)]
 pub(crate) struct Location {
     /// Only namespaces other than the default are part of its fingerprint.
     pub(crate) exact: BackendLocation,
-    /// The fingerprint without any namespace, and with a `pg` database as its settings spell it.
-    pub(crate) broad: Digest,
+    /// The fingerprint of its arguments alone, which a binding has if its namespaces are unknown. A `pg` connection counts as
+    /// it is spelled.
+    of_arguments: Digest,
     namespaces: Vec<Namespace>,
 }
 
+/// How a run's location relates to a binding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Relation {
+    Same,
+    /// The binding has the same arguments and lacks a namespace, as when a run's settings did not show the region. It may be
+    /// the same state.
+    MoreExact,
+    Other,
+}
+
 impl Location {
-    /// Whether a binding has the same names, and does not say in which of this location's namespaces. It was stored without
-    /// them, or by a run whose settings did not show them, so it may be this location. Its description tells, because that
-    /// also lists the defaults.
-    pub(super) fn refines(&self, bound: &BackendLocation) -> bool {
-        let listed = bound.description.rsplit_once(WORKSPACE).map_or("", |(_, listed)| listed);
-        let is_listed = |one: &Namespace| listed.contains(&format!(", {} ", one.name));
-        let mut differences = self.namespaces.iter().filter(|one| !one.is_default);
-        bound.fingerprint == self.broad
-            && !self.namespaces.iter().all(is_listed)
-            && !differences.any(is_listed)
+    pub(super) fn relation_to(&self, bound: &BackendLocation) -> Relation {
+        let mut adds_namespace = false;
+        let mut may_be_same = bound.fingerprint == self.of_arguments;
+        for namespace in &self.namespaces {
+            if bound.parts.has_namespace(namespace.name) {
+                // A binding with that fingerprint is in the default of each namespace that it has.
+                may_be_same &= namespace.is_default;
+            } else {
+                adds_namespace = true;
+            }
+        }
+        if adds_namespace && may_be_same {
+            Relation::MoreExact
+        } else if bound.fingerprint == self.exact.fingerprint {
+            Relation::Same
+        } else {
+            Relation::Other
+        }
     }
+
+    /// The fingerprint of a binding that lacks this location's namespaces, if that is another one.
+    pub(crate) fn less_exact(&self) -> Option<Digest> {
+        (self.of_arguments != self.exact.fingerprint).then_some(self.of_arguments)
+    }
+}
+
+/// `value` is `None` for a secret.
+fn stored_part(name: &str, value: Option<&str>) -> LocationPart {
+    LocationPart { name: name.to_owned(), value: value.map(|value| format!("{value:.200}")) }
 }
 
 /// The backend as `terraform init` recorded it, with partial configuration merged in.
@@ -101,21 +127,16 @@ impl Backend {
             Some(value).filter(|value| !value.is_empty())
         };
         let mut identity = vec![self.r#type.clone(), workspace.to_owned()];
-        let mut shown = Vec::new();
+        let mut arguments = Vec::new();
         for part in parts(&self.r#type, workspace == "default") {
             let Some(given) = part.split(' ').find_map(look_up) else { continue };
             let name = part.split(' ').next().unwrap_or(part);
             let value = self.normalized(name, given);
-            let public = if is_secret(given) || name == "conn_str" {
-                "(sensitive)"
-            } else {
-                value.split('?').next().unwrap_or_default()
-            };
-            shown.push(format!("{name} {public:.200}"));
+            let is_public = !is_secret(given) && name != "conn_str";
+            arguments.push(stored_part(name, is_public.then(|| text::url::without_query(&value))));
             identity.push(format!("{name}={value}"));
         }
-        shown.push(format!("{WORKSPACE} {workspace}"));
-        let broad = Digest::of(identity.join("\0").as_bytes());
+        let of_arguments = Digest::of(identity.join("\0").as_bytes());
         if self.r#type == "pg"
             && let Some(database) =
                 pg_database::of(look_up("conn_str").or_else(|| look_up("$PG_CONN_STR")), look_up)
@@ -126,16 +147,18 @@ impl Backend {
         let namespaces = module_reader::namespaces(&self.r#type, workspace, |source| {
             look_up(source).filter(|_| !self.ignores(source))
         });
+        let mut parts = LocationParts {
+            backend: self.r#type.clone(),
+            arguments,
+            terraform_workspace: workspace.to_owned(),
+            namespaces: Vec::new(),
+        };
         for Namespace { name, value, is_default } in &namespaces {
-            let public = if is_secret(value) { "(sensitive)" } else { value };
-            shown.push(format!("{name} {public:.200}"));
+            parts.namespaces.push(stored_part(name, (!is_secret(value)).then_some(value.as_str())));
             identity.extend((!is_default).then(|| format!("{name}={value}")));
         }
-        let exact = BackendLocation {
-            fingerprint: Digest::of(identity.join("\0").as_bytes()),
-            description: text::escaped(&format!("{}: {}", self.r#type, shown.join(", "))),
-        };
-        Location { exact, broad, namespaces }
+        let exact = BackendLocation { fingerprint: Digest::of(identity.join("\0").as_bytes()), parts };
+        Location { exact, of_arguments, namespaces }
     }
 
     /// Whether a variable stands for an argument that this engine's backend lacks. The record lists unset arguments too.
@@ -229,7 +252,7 @@ mod tests {
         ] {
             let (first, second) = (location(kind, &one, "default"), location(kind, &other, "default"));
             assert_eq!(first.fingerprint == second.fingerprint, same, "{one} {other}");
-            assert!(!second.description.contains("hunter2"), "{}", second.description);
+            assert!(!json!(second.parts).to_string().contains("hunter2"), "{}", second.parts);
             assert_ne!(first.fingerprint, location(kind, &one, "prod").fingerprint);
         }
     }
@@ -242,24 +265,54 @@ mod tests {
 
     #[test]
     fn variable_counts_only_if_the_engine_reads_it() {
-        let is_other = |config| {
-            let found = locate("pg", &config, "default", &[("PG_TABLE_NAME", "own")]);
-            found.exact.fingerprint != found.broad
-        };
+        let is_other =
+            |config| locate("pg", &config, "default", &[("PG_TABLE_NAME", "own")]).less_exact().is_some();
         assert_eq!([json!({ "table_name": null }), json!({})].map(is_other), [true, false]);
     }
 
     #[test]
     fn binding_without_namespaces_may_be_in_any() {
         let in_table = |name: &str| locate("pg", &json!({ "table_name": name }), "default", &[]);
-        let stored = BackendLocation {
-            fingerprint: Digest::of(b"pg\0default\0schema_name=terraform_remote_state"),
-            description: "pg: schema_name terraform_remote_state, Terraform workspace default".into(),
-        };
-        assert!(in_table("own").refines(&stored) && in_table("states").refines(&stored));
-        assert!(!locate("pg", &json!({ "schema_name": "other" }), "default", &[]).refines(&stored));
-        for (one, other) in [("own", "states"), ("states", "own"), ("own", "other"), ("states", "states")] {
-            assert!(!in_table(one).refines(&in_table(other).exact), "{one} {other}");
+        let mut stored = in_table("states").exact;
+        stored.parts.namespaces.clear();
+        assert_eq!(stored.fingerprint, Digest::of(b"pg\0default\0schema_name=terraform_remote_state"));
+        assert_eq!(in_table("own").relation_to(&stored), Relation::MoreExact);
+        assert_eq!(in_table("states").relation_to(&stored), Relation::MoreExact);
+        let other_schema = locate("pg", &json!({ "schema_name": "other" }), "default", &[]);
+        assert_eq!(other_schema.relation_to(&stored), Relation::Other);
+        for (found, bound, relation) in [
+            ("own", "states", Relation::Other),
+            ("states", "own", Relation::Other),
+            ("own", "other", Relation::Other),
+            ("states", "states", Relation::Same),
+            ("own", "own", Relation::Same),
+        ] {
+            assert_eq!(in_table(found).relation_to(&in_table(bound).exact), relation, "{found} {bound}");
         }
+    }
+
+    #[test]
+    fn region_that_was_not_shown_may_be_any() {
+        let in_region = |region: &str| {
+            locate("s3", &json!({ "key": "a, partition aws", "region": region }), "default", &[])
+        };
+        for (found, bound, relation) in [
+            ("cn-north-1", "", Relation::MoreExact),
+            ("eu-west-1", "", Relation::MoreExact),
+            ("", "", Relation::Same),
+            ("", "eu-west-1", Relation::Same),
+            ("", "cn-north-1", Relation::Other),
+            ("cn-north-1", "eu-west-1", Relation::Other),
+        ] {
+            assert_eq!(in_region(found).relation_to(&in_region(bound).exact), relation, "{found} {bound}");
+        }
+    }
+
+    #[test]
+    fn description_lists_the_parts() {
+        let found =
+            location("s3", &json!({ "bucket": "hunter2", "key": "a\nb", "region": "eu-west-1" }), "default");
+        let expected = r"s3: bucket (sensitive), key a\nb, Terraform workspace default, partition aws";
+        assert_eq!(found.parts.to_string(), expected);
     }
 }

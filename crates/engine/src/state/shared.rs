@@ -23,14 +23,14 @@ pub(crate) async fn with(
     };
     let own = location.fingerprint.to_string();
     let read = Read {
-        holder: Holder { backend: location.backend(), location: &own, baseline },
+        holder: Holder { backend: &location.parts.backend, location: &own, baseline },
         lineage,
         is_adopted: state.has_resources && store.state_binding(id).await?.backend.is_none(),
     };
     for (other, bound, baseline) in &store.possible_holders(id, lineage).await? {
         let location = bound.fingerprint.to_string();
         if let Some(pair) =
-            read.doubt_about(Holder { backend: bound.backend(), location: &location, baseline })
+            read.doubt_about(Holder { backend: &bound.parts.backend, location: &location, baseline })
         {
             names.insert(pair, name_for(store, *other, &store.workspace(id).await?).await?);
         }

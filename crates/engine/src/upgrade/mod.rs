@@ -1,19 +1,29 @@
 //! The [upgrade steps](UpgradeStep) that need a run's files or the config file. Each can be repeated after a crash.
 
 mod baselines;
+mod config_checksums;
+mod fingerprints;
 mod run_variables;
 mod team_values;
 mod user_activity;
 
+use config::Config;
 use store::{Store, UpgradeStep};
 
 use crate::context::Context;
 
-/// Takes the step that needs the workspaces as the earlier release left them. Call it before the config file is stored.
-pub(crate) async fn take_step_before_sync(store: &Store) -> Result<(), store::Error> {
+/// Takes the steps that need the records as the earlier release left them. Call it before the configuration is audited or stored.
+pub(crate) async fn take_steps_before_sync(store: &Store, config: &Config) -> Result<(), store::Error> {
     if store.is_upgrade_due(UpgradeStep::TeamValues).await? {
         Box::pin(team_values::infer_all(store)).await?;
         store.finish_upgrade(UpgradeStep::TeamValues).await?;
+    }
+    if store.is_upgrade_due(UpgradeStep::ConfigChecksums).await? {
+        config_checksums::complete(store, config).await?;
+        store.finish_upgrade(UpgradeStep::ConfigChecksums).await?;
+    }
+    if store.is_upgrade_due(UpgradeStep::FirstPeople).await? {
+        store.record_first_people(authz::roster::people_of(config)).await?;
     }
     Ok(())
 }
@@ -42,6 +52,10 @@ pub(crate) async fn take_due_steps(context: &Context) -> Result<(), store::Error
     if store.is_upgrade_due(UpgradeStep::UserActivity).await? {
         user_activity::take_from_tokens(context).await?;
         store.finish_upgrade(UpgradeStep::UserActivity).await?;
+    }
+    if store.is_upgrade_due(UpgradeStep::Fingerprints).await? {
+        Box::pin(fingerprints::normalize_all(context)).await?;
+        store.finish_upgrade(UpgradeStep::Fingerprints).await?;
     }
     Ok(())
 }

@@ -34,10 +34,7 @@ impl Selection<'_> {
     /// Whether a fingerprint belongs to some spelling of these settings. Digests cannot be normalized afterwards, so
     /// each spelling is tried.
     pub(crate) fn means(&self, digest: &str) -> bool {
-        let files = &self.settings.command_options.var_files;
-        let plain = self.var_files();
-        let dotted: Vec<_> = plain.iter().map(|file| format!("./{file}")).collect();
-        [files, &plain, &dotted].into_iter().any(|files| of(files) == digest)
+        of(&self.var_files()) == digest
             || self.spellings().iter().any(|(source, directory)| self.of_source(source, directory) == digest)
     }
 
@@ -64,18 +61,11 @@ impl Selection<'_> {
         }
     }
 
-    /// The source without credentials, because a rotated token is no change, and with one spelling of a local path.
     fn source(&self) -> Option<Source> {
-        self.settings.source.as_ref().map(|source| match source {
-            Source::Git { url, reference } => {
-                let url = public_url(url);
-                Source::Git { url: local_repository(&url).unwrap_or(url), reference: reference.clone() }
-            }
-            Source::Directory { path } => Source::Directory { path: path.components().collect() },
-        })
+        self.settings.source.as_ref().map(normalized)
     }
 
-    fn var_files(&self) -> Vec<String> {
+    pub(crate) fn var_files(&self) -> Vec<String> {
         let plain = |file: &String| {
             let parts = Path::new(file).components().filter(|part| *part != Component::CurDir);
             parts.collect::<PathBuf>().to_string_lossy().into_owned()
@@ -84,27 +74,27 @@ impl Selection<'_> {
     }
 
     /// Each source and working directory that select the same root module.
-    fn spellings(&self) -> Vec<(Option<Source>, String)> {
+    pub(crate) fn spellings(&self) -> Vec<(Option<Source>, String)> {
         let directory = &self.settings.working_directory;
-        let mut all =
-            vec![(self.settings.source.clone(), directory.clone()), (self.source(), directory.clone())];
-        match &self.settings.source {
+        let mut all = vec![(self.source(), directory.clone())];
+        match self.source() {
             Some(Source::Git { url, reference }) => {
-                let references = references(reference, self.refs);
-                for url in urls(url) {
-                    let source =
-                        |reference: &String| Source::Git { url: url.clone(), reference: reference.clone() };
-                    all.extend(
-                        references.iter().map(|reference| (Some(source(reference)), directory.clone())),
-                    );
+                let references = references(&reference, self.refs);
+                // On a file system, `infra` and `infra.git` can be two repositories.
+                let is_local = url.starts_with('/') || url.starts_with("file:");
+                let urls = if is_local { vec![url] } else { remote_urls(&url).into() };
+                for url in urls {
+                    for reference in &references {
+                        let source = Source::Git { url: url.clone(), reference: reference.clone() };
+                        all.push((Some(source), directory.clone()));
+                    }
                 }
             }
             Some(Source::Directory { path }) => {
                 let root: PathBuf = path.join(directory).components().collect();
                 for path in root.ancestors() {
                     let rest = root.strip_prefix(path).unwrap_or(&root).to_string_lossy().into_owned();
-                    let paths = [path.to_owned(), path.join("")];
-                    all.extend(paths.map(|path| (Some(Source::Directory { path }), rest.clone())));
+                    all.push((Some(Source::Directory { path: path.to_owned() }), rest));
                 }
             }
             None => {}
@@ -112,7 +102,7 @@ impl Selection<'_> {
         all
     }
 
-    fn of_source(&self, source: &Option<Source>, directory: &str) -> String {
+    pub(crate) fn of_source(&self, source: &Option<Source>, directory: &str) -> String {
         if self.settings.command_options.terragrunt {
             of(&(source, directory, "terragrunt"))
         } else {
@@ -126,35 +116,26 @@ pub(crate) fn public_url(url: &str) -> String {
     text::url::without_login(text::url::without_query(url))
 }
 
-/// The URLs of the same repository. Earlier releases removed only the credentials of HTTP URLs.
-fn urls(url: &str) -> Vec<String> {
-    let given = [url.to_owned(), text::url::without_login(url), public_url(url)];
-    // On a file system, `infra` and `infra.git` can be two repositories.
-    if url.starts_with('/') || url.starts_with("file:") {
-        return given.into_iter().chain(local_urls(url)).collect();
+/// The source without credentials, because a rotated token is no change, and with one spelling of a local path.
+pub(crate) fn normalized(source: &Source) -> Source {
+    match source {
+        Source::Git { url, reference } => {
+            let url = public_url(url);
+            Source::Git { url: local_repository(&url).unwrap_or(url), reference: reference.clone() }
+        }
+        Source::Directory { path } => Source::Directory { path: path.components().collect() },
     }
-    let respelled = given.iter().flat_map(|url| {
-        let base = url.trim_end_matches('/');
-        let base = base.strip_suffix(".git").unwrap_or(base);
-        ["", "/", ".git", ".git/"].map(|end| format!("{base}{end}"))
-    });
-    respelled.collect()
 }
 
-/// The usual spellings of a local repository. Earlier releases stored the fingerprint of the path as it was written.
-fn local_urls(url: &str) -> Vec<String> {
-    let Some(path) = local_repository(&public_url(url)) else { return Vec::new() };
-    let padded = path.match_indices('/').flat_map(|(at, _)| {
-        let (start, rest) = path.split_at(at);
-        ["/.", "/"].map(|padding| format!("{start}{padding}{rest}"))
-    });
-    let ended =
-        padded.chain([path.clone()]).flat_map(|path| ["", "/", "/."].map(|end| format!("{path}{end}")));
-    ended.flat_map(|path| [format!("file://{path}"), path]).collect()
+/// The URLs of the same repository on a server.
+pub(crate) fn remote_urls(url: &str) -> [String; 4] {
+    let base = url.trim_end_matches('/');
+    let base = base.strip_suffix(".git").unwrap_or(base);
+    ["", "/", ".git", ".git/"].map(|end| format!("{base}{end}"))
 }
 
 /// The names of the same branch or tag.
-fn references(reference: &str, refs: Option<&Refs>) -> Vec<String> {
+pub(crate) fn references(reference: &str, refs: Option<&Refs>) -> Vec<String> {
     let qualified = |name: &str| ["", "refs/heads/", "refs/tags/"].map(|prefix| format!("{prefix}{name}"));
     if let Some((refs, tip)) = refs.and_then(|refs| Some((refs, refs.resolve(reference)?))) {
         let names = qualified(tip.name.as_str()).into_iter().chain(["HEAD".to_owned()]);
@@ -297,24 +278,10 @@ mod tests {
                 usual.map(|url| (url, true)).into_iter().chain(others.map(|url| (url, false)))
             {
                 let old = git(url, "main");
-                assert_eq!(new.means(&of(&(&old.source, ""))), is_same, "{url} from an earlier release");
                 let old = Selection { settings: &old, refs: None };
                 assert_eq!(new.matches(&old.fingerprints()), is_same, "{url}");
                 assert_eq!(old.matches(&new.fingerprints()), is_same, "{url}");
             }
-        }
-    }
-
-    #[test]
-    fn fingerprints_of_earlier_releases_match() {
-        for url in
-            ["ssh://git@git.example/infra.git", "git@git.example:infra", "https://git.example/infra?x=1"]
-        {
-            let settings = git(url, "main");
-            assert!(
-                Selection { settings: &settings, refs: None }.means(&of(&(&settings.source, ""))),
-                "{url}"
-            );
         }
     }
 }

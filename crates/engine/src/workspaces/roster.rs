@@ -19,11 +19,7 @@ pub(crate) fn record<'a>(
     Box::pin(store::unaudited(async move {
         let (store, present) = (&settings.store, roster::people_of(config));
         record_names(settings, config).await?;
-        let mut recorded = store.people().await?;
-        if recorded.is_empty() {
-            store.record_first_people(present.clone()).await?;
-            recorded = store.people().await?;
-        }
+        let recorded = store.people().await?;
         let revoked = store.tracked::<Revoked>(ACCOUNTS).await?;
         let is_revoked = |credential: &_| revoked.iter().any(|Revoked(other)| other == credential);
         let steps = roster::steps(&recorded, &present, is_revoked, settings.now());

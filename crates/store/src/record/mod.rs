@@ -96,7 +96,7 @@ pub use sign_in::SignIn;
 pub use signing_key::SigningKey;
 pub use ssh_key::SshKey;
 pub use stamp_key::StampKey;
-pub use state_binding::{BackendLocation, RecordedOutputs, StateBinding};
+pub use state_binding::{BackendLocation, LocationPart, LocationParts, RecordedOutputs, StateBinding};
 pub use state_version::{NewStateVersion, StateUpload, StateVersion};
 pub use tag::TagKind;
 pub use token::{Credential, HeldConfiguredToken, HeldToken, Revoked, Token, TokenSelection, TokenUse};

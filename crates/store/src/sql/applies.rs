@@ -1,101 +1,58 @@
 //! The `applies` and `apply_gaps` tables. [`crate::evidence`] decides what a row says.
 
-use std::collections::HashMap;
-
 use jiff::Timestamp;
 use lifecycle::evidence::{Applied, AppliedResult};
 use lifecycle::id::{OrganizationId, WorkspaceId};
 
-use super::read::{Record, json, time};
+use super::read::{json, time};
 use super::visibility::push_readable;
-use super::{configurations, journal, object_rows, push_in, readable, runs, states};
+use super::{configurations, journal, object_rows, push_in, readable, runs};
 use crate::Error;
-use crate::db::{Bind as _, Db, Row, Statement, query};
+use crate::db::{Bind as _, Db, Statement, query};
 use crate::evidence::{self, Launched};
 use crate::record::{
     AppliesFilter, AppliesPage, Comment, Object, ObjectData as _, PushConsent, Run, StateVersion, Visibility,
 };
 
-/// How many runs or states of an earlier release are recorded together.
-const BATCH: usize = 200;
-
-/// Reads the rows of `table` whose `column` has one of these values. A damaged one must not keep an apply from starting.
-async fn rows_with<T>(
-    db: &mut Db,
-    (table, column): (&'static str, &'static str),
-    values: Vec<String>,
-    read: fn(&Row) -> Result<T, Error>,
-) -> Result<Vec<T>, Error> {
-    let mut select = Statement::new(format!("SELECT * FROM {table} WHERE {column}"));
-    push_in(&mut select, values);
-    Ok(readable(&select.push(" ORDER BY seq").fetch_all(db).await?, read))
+/// The organization and the name of a workspace.
+async fn place(db: &mut Db, workspace: WorkspaceId) -> Result<(String, String), Error> {
+    query("SELECT organization, name FROM workspaces WHERE id = $1").bind(workspace.to_string()).one(db).await
 }
 
-/// The organization and the name of each of these workspaces, by ID.
-async fn places(db: &mut Db, ids: Vec<WorkspaceId>) -> Result<HashMap<String, (String, String)>, Error> {
-    let mut select = Statement::new("SELECT id, organization, name FROM workspaces WHERE id");
-    push_in(&mut select, ids);
-    let place = |row: &Row| {
-        let record = Record::new(row)?;
-        Ok((record.get("id")?, (record.get("organization")?, record.get("name")?)))
-    };
-    Ok(super::all(&select.fetch_all(db).await?, place)?.into_iter().collect())
+async fn insert(db: &mut Db, organization: String, applied: Applied) -> Result<(), Error> {
+    let data = json(&applied)?;
+    let place = format!("{}/{}", time(applied.started_at), applied.id);
+    let row = [applied.id, organization, applied.workspace_id, applied.workspace, place, data];
+    let mut insert = Statement::new("INSERT INTO applies (id, organization, workspace, name, place, data) ");
+    insert
+        .push_rows([row.map(String::into_value)])
+        .push(" ON CONFLICT (id) DO NOTHING")
+        .execute(db)
+        .await
+        .map(drop)
 }
 
-/// Each comes with its organization.
-async fn insert(db: &mut Db, all: Vec<(&String, Applied)>) -> Result<(), Error> {
-    let mut rows = Vec::new();
-    for (organization, applied) in all {
-        let data = json(&applied)?;
-        let place = format!("{}/{}", time(applied.started_at), applied.id);
-        let row = [applied.id, organization.clone(), applied.workspace_id, applied.workspace, place, data];
-        rows.push(row.map(String::into_value));
-    }
-    if !rows.is_empty() {
-        let mut insert =
-            Statement::new("INSERT INTO applies (id, organization, workspace, name, place, data) ");
-        insert.push_rows(rows).push(" ON CONFLICT (id) DO NOTHING").execute(db).await?;
-    }
-    Ok(())
-}
-
-/// Records runs whose applies were launched.
-pub(crate) async fn record_runs(db: &mut Db, runs: &[Run]) -> Result<(), Error> {
-    let with_pull_requests = |run: &Run| {
-        Vec::from_iter(
-            evidence::pull_requests(run).into_iter().filter_map(|one| one.run).chain([run.id.to_string()]),
-        )
-    };
-    let places = places(db, runs.iter().map(|run| run.workspace).collect()).await?;
-    let versions = runs.iter().filter_map(|run| Some(run.configuration_version?.to_string())).collect();
-    let versions = rows_with(db, ("configuration_versions", "id"), versions, configurations::read).await?;
-    let ids = runs.iter().map(|run| run.id.to_string()).collect();
-    let mut journal = rows_with(db, ("journal", "run"), ids, journal::read).await?;
-    journal.sort_by_key(|entry| entry.run);
-    let journals: HashMap<_, _> =
-        journal.chunk_by(|one, next| one.run == next.run).map(|all| (all[0].run, all)).collect();
+/// Records a run whose apply was launched. A damaged row of another table must not keep the apply from starting.
+pub(crate) async fn record_launch(db: &mut Db, run: &Run) -> Result<(), Error> {
+    let (organization, workspace) = place(db, run.workspace).await?;
+    let select = query("SELECT * FROM configuration_versions WHERE id = $1");
+    let select = select.bind(run.configuration_version.map(|id| id.to_string()));
+    let configuration = readable(&select.fetch_all(db).await?, configurations::read).pop();
+    let select = query("SELECT * FROM journal WHERE run = $1 ORDER BY seq").bind(run.id.to_string());
+    let journal = readable(&select.fetch_all(db).await?, journal::read);
+    let planned = evidence::pull_requests(run).into_iter().filter_map(|merged| merged.run);
     let mut select = Statement::new("SELECT * FROM objects WHERE kind = ");
-    push_in(select.push_bind(Comment::KIND).push(" AND parent"), runs.iter().flat_map(with_pull_requests));
+    push_in(select.push_bind(Comment::KIND).push(" AND parent"), planned.chain([run.id.to_string()]));
     let comments: Vec<Object<Comment>> =
         readable(&select.push(" ORDER BY seq").fetch_all(db).await?, object_rows::read);
-    let mut all = Vec::new();
-    for run in runs {
-        let Some((organization, workspace)) = places.get(&run.workspace.to_string()) else { continue };
-        let parents = with_pull_requests(run);
-        let launched = Launched {
-            run,
-            workspace,
-            configuration: versions.iter().find(|version| Some(version.id) == run.configuration_version),
-            journal: journals.get(&run.id).copied().unwrap_or_default(),
-            comments: comments
-                .iter()
-                .filter(|one| parents.contains(&one.parent))
-                .map(|one| &one.data)
-                .collect(),
-        };
-        all.push((organization, launched.applied()));
-    }
-    insert(db, all).await
+    let launched = Launched {
+        run,
+        workspace: &workspace,
+        configuration: configuration.as_ref(),
+        journal: &journal,
+        comments: comments.iter().map(|comment| &comment.data).collect(),
+    };
+    insert(db, organization, launched.applied()).await
 }
 
 /// Adds the result of a run that has ended, if its apply was launched. A damaged row must not keep the run from ending.
@@ -111,51 +68,16 @@ pub(crate) async fn record_end(db: &mut Db, run: &Run) -> Result<(), Error> {
     update.bind(json(&ended)?).execute(db).await.map(drop)
 }
 
-/// Records states that users have pushed.
-pub(crate) async fn record_pushes(
+/// Records a state that a user has pushed.
+pub(crate) async fn record_push(
     db: &mut Db,
-    states: &[StateVersion],
+    state: &StateVersion,
     consent: Option<&PushConsent>,
     note: Option<&str>,
 ) -> Result<(), Error> {
-    let places = places(db, states.iter().map(|state| state.workspace).collect()).await?;
-    let all = states.iter().filter_map(|state| {
-        let (organization, name) = places.get(&state.workspace.to_string())?;
-        Some((organization, evidence::of_push(state, name, consent, Vec::from_iter(note.map(str::to_owned)))))
-    });
-    insert(db, Vec::from_iter(all)).await
-}
-
-/// Records what is left of the applies and pushes of an earlier release.
-pub(crate) async fn record_earlier(db: &mut Db, now: Timestamp) -> Result<(), Error> {
-    let all_runs: Vec<i64> = query("SELECT seq FROM runs ORDER BY seq").all(db).await?;
-    let all_states: Vec<i64> = query("SELECT seq FROM state_versions ORDER BY seq").all(db).await?;
-    let mut has_lost_runs = super::copy::counter(db, "runs").await?.unsigned_abs() > all_runs.len() as u64;
-    let has_lost_states =
-        super::copy::counter(db, "state_versions").await?.unsigned_abs() > all_states.len() as u64;
-    for batch in all_runs.chunks(BATCH) {
-        let select = query(
-            "SELECT * FROM runs WHERE seq BETWEEN $1 AND $2 AND status_timestamps LIKE '%applying-at%'",
-        );
-        let rows = select.bind(batch[0]).bind(batch[batch.len() - 1]).fetch_all(db).await?;
-        let launched = readable(&rows, runs::read);
-        has_lost_runs |= launched.len() < rows.len();
-        record_runs(db, &launched).await?;
-    }
-    let note = has_lost_runs.then_some("It may also be the apply of a run that retention had deleted.");
-    for batch in all_states.chunks(BATCH) {
-        let select = query("SELECT * FROM state_versions WHERE seq BETWEEN $1 AND $2 AND run IS NULL");
-        let rows = select.bind(batch[0]).bind(batch[batch.len() - 1]).fetch_all(db).await?;
-        record_pushes(db, &readable(&rows, states::read), None, note).await?;
-    }
-    if has_lost_runs || has_lost_states {
-        let why = format!(
-            "Before the upgrade on {}, only the runs and states that retention had kept are recorded.",
-            text::time::exact(now)
-        );
-        insert_gap(db, "", now, &why).await?;
-    }
-    Ok(())
+    let (organization, workspace) = place(db, state.workspace).await?;
+    let notes = Vec::from_iter(note.map(str::to_owned));
+    insert(db, organization, evidence::of_push(state, &workspace, consent, notes)).await
 }
 
 /// Records that whatever was applied after the newest row may be lost.
@@ -165,12 +87,8 @@ pub(crate) async fn record_recovery(db: &mut Db, now: Timestamp) -> Result<(), E
         "On {}, a backup was restored or the database was adopted. What was applied after that copy was made is missing.",
         text::time::exact(now)
     );
-    insert_gap(db, &newest, now, &why).await
-}
-
-async fn insert_gap(db: &mut Db, since: &str, until: Timestamp, why: &str) -> Result<(), Error> {
     let insert = query("INSERT INTO apply_gaps (since, until, why) VALUES ($1, $2, $3)");
-    insert.bind(since).bind(time(until)).bind(why).execute(db).await.map(drop)
+    insert.bind(newest).bind(time(now)).bind(why).execute(db).await.map(drop)
 }
 
 /// Appends the conditions that the workspace in `column` is one of the organization's that the user sees.

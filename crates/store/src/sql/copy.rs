@@ -145,7 +145,7 @@ impl Checksum {
 }
 
 /// The highest `seq` that the table ever had.
-pub(super) async fn counter(db: &mut Db, table: &str) -> Result<i64, Error> {
+pub(crate) async fn counter(db: &mut Db, table: &str) -> Result<i64, Error> {
     let select = match db.is_postgres() {
         true => {
             "SELECT coalesce(last_value, 0) FROM pg_sequences \

@@ -74,7 +74,7 @@ pub(crate) async fn last_applied(db: &mut Db, id: WorkspaceId) -> Result<Option<
 
 /// Whether another workspace has taken over the state in its backend.
 pub(crate) async fn has_ceded_backend(db: &mut Db, id: WorkspaceId) -> Result<bool, Error> {
-    let select = "SELECT 1 FROM workspaces WHERE id = $1 AND backend_fingerprint IS NULL AND backend_description IS NOT NULL";
+    let select = "SELECT 1 FROM workspaces WHERE id = $1 AND backend_fingerprint IS NULL AND backend_parts IS NOT NULL";
     Ok(query(select).bind(id.to_string()).fetch_optional(db).await?.is_some())
 }
 
@@ -141,12 +141,6 @@ pub(crate) async fn forget(db: &mut Db, id: WorkspaceId) -> Result<(), Error> {
     );
     update.bind(id.to_string()).execute(db).await?;
     workspaces::set_access(db, id, &Default::default()).await
-}
-
-pub(crate) async fn last_settings(db: &mut Db, id: WorkspaceId) -> Result<Option<Digest>, Error> {
-    let select = query("SELECT id, last_settings FROM workspaces WHERE id = $1");
-    let row = select.bind(id.to_string()).fetch_optional(db).await?;
-    Record::new(&row.ok_or_else(|| Error::not_found(id))?)?.parse_some("last_settings")
 }
 
 pub(crate) async fn set_last_settings(db: &mut Db, id: WorkspaceId, blob: Digest) -> Result<(), Error> {

@@ -25,7 +25,7 @@ pub(crate) mod objects;
 mod pattern;
 pub(crate) mod people;
 pub(crate) mod plaintext;
-mod read;
+pub(crate) mod read;
 pub(crate) mod recovery;
 pub(crate) mod references;
 pub(crate) mod repair;
@@ -60,7 +60,7 @@ fn all<T>(rows: &[Row], read: impl Fn(&Row) -> Result<T, Error>) -> Result<Vec<T
 }
 
 /// Decodes rows for a list, logging and skipping damaged ones.
-fn readable<T>(rows: &[Row], read: impl Fn(&Row) -> Result<T, Error>) -> Vec<T> {
+pub(crate) fn readable<T>(rows: &[Row], read: impl Fn(&Row) -> Result<T, Error>) -> Vec<T> {
     let told = |row| {
         let read = read(row);
         read.inspect_err(|error| tracing::error!(%error, "a record is left out of a list")).ok()
@@ -69,7 +69,7 @@ fn readable<T>(rows: &[Row], read: impl Fn(&Row) -> Result<T, Error>) -> Vec<T> 
 }
 
 /// Groups row IDs by `column`, preserving their order.
-fn grouped<K, V>(rows: &[Row], column: &str) -> Result<HashMap<K, Vec<V>>, Error>
+pub(crate) fn grouped<K, V>(rows: &[Row], column: &str) -> Result<HashMap<K, Vec<V>>, Error>
 where
     K: FromStr<Err: Display> + Eq + Hash,
     V: FromStr<Err: Display>,
@@ -83,7 +83,7 @@ where
 }
 
 /// Appends `IN (…)`. An empty list matches nothing.
-fn push_in(sql: &mut Statement, values: impl IntoIterator<Item: ToString>) {
+pub(crate) fn push_in(sql: &mut Statement, values: impl IntoIterator<Item: ToString>) {
     sql.push(" IN (");
     let mut any = false;
     for value in values {

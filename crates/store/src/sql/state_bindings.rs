@@ -4,24 +4,32 @@ use lifecycle::baseline::Baseline;
 use lifecycle::id::WorkspaceId;
 
 use super::blob_refs::{self, Holder};
-use super::read::Record;
+use super::read::{Record, json};
 use crate::db::{Db, query};
 use crate::record::{BackendLocation, RecordedOutputs, StateBinding};
 use crate::{Digest, Error};
 
+fn location(record: &Record<'_>) -> Result<BackendLocation, Error> {
+    Ok(BackendLocation {
+        fingerprint: record.parse("backend_fingerprint")?,
+        parts: record.json("backend_parts")?,
+    })
+}
+
 pub(crate) async fn of(db: &mut Db, id: WorkspaceId) -> Result<StateBinding, Error> {
-    let select = "SELECT id, terraform_workspace, backend_fingerprint, backend_description, outputs, outputs_state, state_secrets, \
+    let select = "SELECT id, terraform_workspace, backend_fingerprint, backend_parts, outputs, outputs_state, state_secrets, \
         had_state_secrets FROM workspaces WHERE id = $1";
     let row = query(select).bind(id.to_string()).fetch_optional(db).await?;
     let row = row.ok_or_else(|| Error::not_found(id))?;
     let record = Record::new(&row)?;
-    let description = record.get::<Option<String>>("backend_description")?.unwrap_or_default();
     let state = record.parse_some("outputs_state")?;
     Ok(StateBinding {
         terraform_workspace: record.get("terraform_workspace")?,
-        backend: record
-            .parse_some("backend_fingerprint")?
-            .map(|fingerprint| BackendLocation { fingerprint, description }),
+        backend: if record.get::<Option<&str>>("backend_fingerprint")?.is_some() {
+            Some(location(&record)?)
+        } else {
+            None
+        },
         outputs: record.parse_some("outputs")?.map(|blob| RecordedOutputs { blob, state }),
         secrets: record.parse_some("state_secrets")?,
         had_secrets: record.get::<i64>("had_state_secrets")? > 0,
@@ -46,7 +54,7 @@ pub(crate) async fn possible_holders(
     id: WorkspaceId,
     lineage: &str,
 ) -> Result<Vec<(WorkspaceId, BackendLocation, Baseline)>, Error> {
-    let select = "SELECT w.id, w.backend_fingerprint, w.backend_description, w.baseline FROM workspaces w \
+    let select = "SELECT w.id, w.backend_fingerprint, w.backend_parts, w.baseline FROM workspaces w \
         WHERE w.backend_fingerprint IS NOT NULL AND w.id <> $1 \
         AND (w.baseline IS NULL OR w.baseline LIKE $2 OR w.baseline NOT LIKE '%\"lineage\":\"%') \
         AND (w.removed_at IS NULL OR EXISTS (SELECT 1 FROM runs r WHERE r.workspace = w.id AND r.final = 0))";
@@ -54,11 +62,7 @@ pub(crate) async fn possible_holders(
     let pattern = format!("%\"lineage\":\"{}%", plain.join("%"));
     super::all(&query(select).bind(id.to_string()).bind(pattern).fetch_all(db).await?, |row| {
         let record = Record::new(row)?;
-        let location = BackendLocation {
-            fingerprint: record.parse("backend_fingerprint")?,
-            description: record.get::<Option<String>>("backend_description")?.unwrap_or_default(),
-        };
-        Ok((record.parse("id")?, location, super::baselines::read(row)?))
+        Ok((record.parse("id")?, location(&record)?, super::baselines::read(row)?))
     })
 }
 
@@ -73,10 +77,10 @@ pub(crate) async fn set_backend(
     }
     let release = "UPDATE workspaces SET backend_fingerprint = NULL WHERE backend_fingerprint = $1";
     query(release).bind(location.fingerprint.to_string()).execute(db).await?;
-    query("UPDATE workspaces SET backend_fingerprint = $2, backend_description = $3 WHERE id = $1")
+    query("UPDATE workspaces SET backend_fingerprint = $2, backend_parts = $3 WHERE id = $1")
         .bind(id.to_string())
         .bind(location.fingerprint.to_string())
-        .bind(&location.description)
+        .bind(json(&location.parts)?)
         .execute(db)
         .await?;
     Ok(None)
@@ -86,27 +90,5 @@ pub(crate) async fn set_backend(
 pub(crate) async fn forget_state(db: &mut Db, id: WorkspaceId) -> Result<(), Error> {
     let update = "UPDATE workspaces SET outputs = NULL, terraform_workspace = NULL WHERE id = $1";
     query(update).bind(id.to_string()).execute(db).await?;
-    blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
-}
-
-pub(crate) async fn set_terraform_workspace(db: &mut Db, id: WorkspaceId, name: &str) -> Result<(), Error> {
-    let update = "UPDATE workspaces SET terraform_workspace = $2, backend_fingerprint = NULL WHERE id = $1";
-    query(update).bind(id.to_string()).bind(name).execute(db).await?;
-    Ok(())
-}
-
-pub(crate) async fn set_outputs(db: &mut Db, id: WorkspaceId, outputs: RecordedOutputs) -> Result<(), Error> {
-    query("UPDATE workspaces SET outputs = $2, outputs_state = $3 WHERE id = $1")
-        .bind(id.to_string())
-        .bind(outputs.blob.to_string())
-        .bind(outputs.state.map(|state| state.to_string()))
-        .execute(db)
-        .await?;
-    blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
-}
-
-pub(crate) async fn set_secrets(db: &mut Db, id: WorkspaceId, blob: Option<Digest>) -> Result<(), Error> {
-    let update = query("UPDATE workspaces SET state_secrets = $2, had_state_secrets = 1 WHERE id = $1");
-    update.bind(id.to_string()).bind(blob.map(|blob| blob.to_string())).execute(db).await?;
     blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
 }

@@ -5,9 +5,9 @@ use lifecycle::id::StateVersionId;
 
 use super::blob_refs::{self, Holder};
 use super::read::{Record, exists, time};
+use crate::Error;
 use crate::db::{Db, Row, query};
 use crate::record::StateUpload;
-use crate::{Digest, Error};
 
 pub(super) fn read(row: &Row) -> Result<StateUpload, Error> {
     let record = Record::new(row)?;
@@ -48,18 +48,6 @@ pub(crate) async fn insert(db: &mut Db, new: &StateUpload) -> Result<(), Error> 
     .await
     .map_err(|error| exists(error, new.id))?;
     blob_refs::refresh(db, Holder::StateUpload, new.id.to_string()).await
-}
-
-pub(crate) async fn set_json(db: &mut Db, id: StateVersionId, json: Digest) -> Result<(), Error> {
-    // The upload may already have become a state version.
-    for update in [
-        "UPDATE state_uploads SET json = $2 WHERE id = $1",
-        "UPDATE state_versions SET json = $2 WHERE id = $1",
-    ] {
-        query(update).bind(id.to_string()).bind(json.to_string()).execute(db).await?;
-    }
-    blob_refs::refresh(db, Holder::StateUpload, id.to_string()).await?;
-    blob_refs::refresh(db, Holder::StateVersion, id.to_string()).await
 }
 
 pub(crate) async fn remove(db: &mut Db, id: StateVersionId) -> Result<(), Error> {

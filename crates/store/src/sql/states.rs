@@ -1,12 +1,10 @@
 //! The `state_versions` table.
 
-use std::collections::HashMap;
-
-use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
+use lifecycle::id::{StateVersionId, WorkspaceId};
 
 use super::blob_refs::{self, Holder};
 use super::read::{Record, exists, integer, time};
-use super::{all, grouped, push_in, readable};
+use super::{all, push_in, readable};
 use crate::db::{Db, Row, Statement, query};
 use crate::record::{NewStateVersion, Page, PageRequest, StateVersion};
 use crate::{Digest, Error, StateMeta};
@@ -45,15 +43,6 @@ pub(crate) async fn current(db: &mut Db, workspace: WorkspaceId) -> Result<Optio
     row.as_ref().map(read).transpose()
 }
 
-/// The workspaces that have stored a state of this lineage.
-pub(crate) async fn owners_of(db: &mut Db, lineage: &str) -> Result<Vec<WorkspaceId>, Error> {
-    let rows = query("SELECT DISTINCT workspace AS id FROM state_versions WHERE lineage = $1")
-        .bind(lineage)
-        .fetch_all(db)
-        .await?;
-    rows.iter().map(|row| Record::new(row)?.parse("id")).collect()
-}
-
 pub(crate) async fn with_content(
     db: &mut Db,
     workspace: WorkspaceId,
@@ -84,16 +73,6 @@ pub(crate) async fn page(
             .fetch_all(db)
             .await?;
     Ok(Page { items: readable(&rows, read), total: total.unsigned_abs() })
-}
-
-/// Returns the IDs of the state versions that each run created.
-pub(crate) async fn ids_of_runs(
-    db: &mut Db,
-    runs: &[RunId],
-) -> Result<HashMap<RunId, Vec<StateVersionId>>, Error> {
-    let mut select = Statement::new("SELECT id, run FROM state_versions WHERE run");
-    push_in(&mut select, runs);
-    grouped(&select.push(" ORDER BY seq").fetch_all(db).await?, "run")
 }
 
 /// Returns the state versions with these IDs, in no particular order.

@@ -10,7 +10,9 @@ use lifecycle::{Event, State, TaskStage, Work};
 use super::frozen::Frozen;
 use super::{Change, Records, Store, runs};
 use crate::consent_inputs::Lapses;
+use crate::db::query;
 use crate::record::{Actor, Declared, FileInventory, NewWorkspace, Origin, RunEvent, RunUpdate};
+use crate::sql::read::Record;
 use crate::sync::{self, FileWorkspaces, Plan, Stored, Surveys, SyncReport, TeamAccess, WorkspaceBlock};
 use crate::writer::Tx;
 use crate::{Digest, Error, RecordError, SyncError, sql};
@@ -98,7 +100,9 @@ impl Store {
     /// # Errors
     /// [`Error::NotFound`] if the record does not exist.
     pub async fn last_settings(&self, id: WorkspaceId) -> Result<Option<Digest>, Error> {
-        sql::identity::last_settings(&mut self.reader().await?, id).await
+        let select = query("SELECT id, last_settings FROM workspaces WHERE id = $1");
+        let row = select.bind(id.to_string()).fetch_optional(&mut self.reader().await?).await?;
+        Record::new(&row.ok_or_else(|| Error::not_found(id))?)?.parse_some("last_settings")
     }
 
     /// Records the blob with the settings that a destroy run needs after the workspace's block is removed.

@@ -28,32 +28,6 @@ impl Records {
 }
 
 impl Store {
-    /// Records the users of a database that has no [`Person`] yet, and those that only its history still names.
-    ///
-    /// Earlier releases did not record what a token was made with, so it counts as made with all of its creator's credentials.
-    pub async fn record_first_people(&self, mut people: Vec<Person>) -> Result<(), Error> {
-        self.write(Lapses::Nowhere, move |tx| {
-            Box::pin(async move {
-                for mut token in sql::objects::readable::<Token>(tx.sql()).await? {
-                    let creator = people.iter().find(|person| person.name == token.data.created_by);
-                    if let Some(creator) = creator.filter(|_| token.data.made_with.is_empty()) {
-                        token.data.made_with = creator.credentials().collect();
-                        sql::objects::update(tx.sql(), &token).await?;
-                    }
-                }
-                let mut former = sql::people::names_in_use(tx.sql()).await?;
-                former.retain(|name| people.iter().all(|person| person.name != *name));
-                people.extend(former.into_iter().map(|name| {
-                    // No block's name has an `@`.
-                    let address = name.contains('@').then(|| name.clone());
-                    Person { is_created: address.is_some(), name, address, ..Person::default() }
-                }));
-                tracked::write(tx, &Vec::from_iter(people.iter().map(|person| person.saved(ACCOUNTS)))).await
-            })
-        })
-        .await
-    }
-
     /// Makes the change, and returns the stored tokens that it revoked.
     pub async fn change_access(
         &self,

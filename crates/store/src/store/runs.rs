@@ -290,7 +290,7 @@ async fn change(
     }
     sql::journal::insert(tx.sql(), &run, by, Some(from), Some(rule), why).await?;
     if is_launch {
-        Box::pin(sql::applies::record_runs(tx.sql(), std::slice::from_ref(&run))).await?;
+        Box::pin(sql::applies::record_launch(tx.sql(), &run)).await?;
     } else if run.state.is_final() && from.stage() == Stage::Apply {
         sql::applies::record_end(tx.sql(), &run).await?;
     }

@@ -5,7 +5,9 @@ use lifecycle::id::WorkspaceId;
 
 use super::{Records, Store};
 use crate::Error;
+use crate::db::query;
 use crate::record::{BackendLocation, RecordedOutputs, StateBinding};
+use crate::sql::blob_refs::{self, Holder};
 use crate::sql::state_bindings as sql;
 
 impl Records {
@@ -68,19 +70,42 @@ impl Store {
     /// Records `terraform.workspace` for a state that the daemon stores, and releases any backend location.
     pub async fn set_terraform_workspace(&self, id: WorkspaceId, name: String) -> Result<(), Error> {
         self.write_in(id, move |tx| {
-            Box::pin(async move { sql::set_terraform_workspace(tx.sql(), id, &name).await })
+            Box::pin(async move {
+                let update = "UPDATE workspaces SET terraform_workspace = $2, backend_fingerprint = NULL \
+                    WHERE id = $1";
+                query(update).bind(id.to_string()).bind(name).execute(tx.sql()).await?;
+                Ok(())
+            })
         })
         .await
     }
 
     /// Sets [`StateBinding::secrets`].
     pub async fn set_state_secrets(&self, id: WorkspaceId, blob: Option<crate::Digest>) -> Result<(), Error> {
-        self.write_in(id, move |tx| Box::pin(async move { sql::set_secrets(tx.sql(), id, blob).await })).await
+        self.write_in(id, move |tx| {
+            Box::pin(async move {
+                let update =
+                    query("UPDATE workspaces SET state_secrets = $2, had_state_secrets = 1 WHERE id = $1");
+                update.bind(id.to_string()).bind(blob.map(|blob| blob.to_string())).execute(tx.sql()).await?;
+                blob_refs::refresh(tx.sql(), Holder::Workspace, id.to_string()).await
+            })
+        })
+        .await
     }
 
     /// Records the outputs of a state that the daemon cannot read.
     pub async fn set_outputs(&self, id: WorkspaceId, outputs: RecordedOutputs) -> Result<(), Error> {
-        self.write_in(id, move |tx| Box::pin(async move { sql::set_outputs(tx.sql(), id, outputs).await }))
-            .await
+        self.write_in(id, move |tx| {
+            Box::pin(async move {
+                query("UPDATE workspaces SET outputs = $2, outputs_state = $3 WHERE id = $1")
+                    .bind(id.to_string())
+                    .bind(outputs.blob.to_string())
+                    .bind(outputs.state.map(|state| state.to_string()))
+                    .execute(tx.sql())
+                    .await?;
+                blob_refs::refresh(tx.sql(), Holder::Workspace, id.to_string()).await
+            })
+        })
+        .await
     }
 }

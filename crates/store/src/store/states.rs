@@ -10,7 +10,10 @@ use review::Json;
 
 use super::{Change, Records, Store};
 use crate::consent_inputs::Lapses;
+use crate::db::{Statement, query};
 use crate::record::{Lock, NewStateVersion, Page, PageRequest, PushConsent, StateUpload, StateVersion};
+use crate::sql::blob_refs::{self, Holder};
+use crate::sql::read::Record;
 use crate::succession::{
     Succession, announced_succession, applied_succession, forced_succession, succession,
 };
@@ -156,7 +159,17 @@ impl Store {
     /// Attaches the JSON representation to a pending upload or a state version.
     pub async fn set_state_json(&self, id: StateVersionId, json: Digest) -> Result<(), Error> {
         self.write(Lapses::Nowhere, move |tx| {
-            Box::pin(async move { sql::state_uploads::set_json(tx.sql(), id, json).await })
+            Box::pin(async move {
+                // The upload may already have become a state version.
+                for update in [
+                    "UPDATE state_uploads SET json = $2 WHERE id = $1",
+                    "UPDATE state_versions SET json = $2 WHERE id = $1",
+                ] {
+                    query(update).bind(id.to_string()).bind(json.to_string()).execute(tx.sql()).await?;
+                }
+                blob_refs::refresh(tx.sql(), Holder::StateUpload, id.to_string()).await?;
+                blob_refs::refresh(tx.sql(), Holder::StateVersion, id.to_string()).await
+            })
         })
         .await
     }
@@ -211,7 +224,7 @@ async fn push(
         return Ok(version);
     }
     let note = force.then_some("It was forced, as a rollback is.");
-    sql::applies::record_pushes(tx.sql(), std::slice::from_ref(&version), consent.as_ref(), note).await?;
+    sql::applies::record_push(tx.sql(), &version, consent.as_ref(), note).await?;
     let mut baseline = sql::baselines::of(tx.sql(), new.workspace).await?;
     // A forced state, such as a rollback, can have the same addresses for objects that were since replaced.
     let kind = if force || before != preserved.resources { Kind::StateReplaced } else { Kind::StatePushed };
@@ -239,7 +252,11 @@ impl Records {
 
     /// The workspaces that have stored a state of this lineage.
     pub async fn owners_of_lineage(&self, lineage: &str) -> Result<Vec<WorkspaceId>, Error> {
-        sql::states::owners_of(&mut self.reader().await?, lineage).await
+        let rows = query("SELECT DISTINCT workspace AS id FROM state_versions WHERE lineage = $1")
+            .bind(lineage)
+            .fetch_all(&mut self.reader().await?)
+            .await?;
+        rows.iter().map(|row| Record::new(row)?.parse("id")).collect()
     }
 
     /// The newest of the workspace's state versions that has this content, if one has.
@@ -281,7 +298,9 @@ impl Records {
         &self,
         runs: &[RunId],
     ) -> Result<HashMap<RunId, Vec<StateVersionId>>, Error> {
-        sql::states::ids_of_runs(&mut self.reader().await?, runs).await
+        let mut select = Statement::new("SELECT id, run FROM state_versions WHERE run");
+        sql::push_in(&mut select, runs);
+        sql::grouped(&select.push(" ORDER BY seq").fetch_all(&mut self.reader().await?).await?, "run")
     }
 
     /// The state versions with these IDs.

@@ -1,10 +1,12 @@
 //! Takes the [upgrade steps](crate::upgrade) that are due, and serves those of the engine.
 
-use lifecycle::id::RunId;
+use std::collections::HashMap;
+
+use lifecycle::id::{RunId, WorkspaceId};
 
 use super::Store;
 use crate::consent_inputs::Lapses;
-use crate::record::Run;
+use crate::record::{Person, Run};
 use crate::upgrade::{self, UpgradeStep};
 use crate::{Error, sql};
 
@@ -24,6 +26,29 @@ impl Store {
             next = self.write(Lapses::Nowhere, move |tx| Box::pin(progress.advance(tx.sql()))).await?;
         }
         Ok(())
+    }
+
+    /// Takes and finishes [`UpgradeStep::FirstPeople`], with the users of the configuration.
+    pub async fn record_first_people(&self, people: Vec<Person>) -> Result<(), Error> {
+        self.write(Lapses::Nowhere, move |tx| {
+            Box::pin(async move {
+                upgrade::first_people::record(tx.sql(), people).await?;
+                upgrade::finish(tx.sql(), UpgradeStep::FirstPeople).await
+            })
+        })
+        .await
+    }
+
+    /// Takes [`UpgradeStep::Fingerprints`] for one workspace. `new` has the replacement of each earlier fingerprint.
+    pub async fn replace_fingerprints(
+        &self,
+        workspace: WorkspaceId,
+        new: HashMap<String, String>,
+    ) -> Result<(), Error> {
+        self.write_in(workspace, move |tx| {
+            Box::pin(async move { upgrade::fingerprints::replace_all(tx.sql(), workspace, &new).await })
+        })
+        .await
     }
 
     /// Whether the data still needs this step.

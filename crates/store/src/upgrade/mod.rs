@@ -4,7 +4,11 @@
 //! writes. The store takes the steps that need only its rows whenever it opens. `engine::upgrade` takes those that need a run's
 //! files or the config file.
 
+mod applies;
 pub(crate) mod audit_facts;
+pub(crate) mod fingerprints;
+pub(crate) mod first_people;
+mod locations;
 mod plan_hazards;
 mod run_facts;
 mod run_plans;
@@ -42,16 +46,25 @@ pub enum UpgradeStep {
     TeamValues = 10,
     /// Gives each user the last use of their tokens.
     UserActivity = 11,
+    /// Splits the description of each backend location into its parts.
+    Locations = 12,
+    /// Completes the checksums that the audit log compares the configuration with.
+    ConfigChecksums = 13,
+    /// Records who the users are, and what each token was made with.
+    FirstPeople = 14,
+    /// Replaces the fingerprints of settings as they were written with those of their normal form.
+    Fingerprints = 15,
 }
 
-/// Until these are done, runs may be unreadable.
-pub(crate) const OF_ROWS: [UpgradeStep; 6] = [
+/// Until these are done, runs and workspaces may be unreadable.
+pub(crate) const OF_ROWS: [UpgradeStep; 7] = [
     UpgradeStep::RunFacts,
     UpgradeStep::RunPlans,
     UpgradeStep::PlanHazards,
     UpgradeStep::TriggerMessages,
     UpgradeStep::Waivers,
     UpgradeStep::Applies,
+    UpgradeStep::Locations,
 ];
 
 /// How many rows one statement examines, because PostgreSQL must answer in time even if none of them matches.
@@ -97,10 +110,13 @@ pub(crate) async fn convert_rows(db: &mut Db) -> Result<(), Error> {
         waivers::separate(db).await?;
         finish(db, UpgradeStep::Waivers).await?;
     }
-    // It reads whole records, so it stays the last.
     if is_due(db, UpgradeStep::Applies).await? {
-        Box::pin(crate::sql::applies::record_earlier(db, jiff::Timestamp::now())).await?;
+        Box::pin(applies::record_all(db, jiff::Timestamp::now())).await?;
         finish(db, UpgradeStep::Applies).await?;
+    }
+    if is_due(db, UpgradeStep::Locations).await? {
+        locations::split_all(db).await?;
+        finish(db, UpgradeStep::Locations).await?;
     }
     permit_rewrites(db, false).await
 }

@@ -1,6 +1,8 @@
 //! The steps that convert rows. The black-box tests run them on the data of each earlier release.
 
 use encryption::Keyring;
+use lifecycle::id::WorkspaceId;
+use serde_json::json;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions as _, Executor as _, SqliteConnection};
 use store::{Comment, NoteKind, ObjectFilter, Storage, Store, UpgradeStep, Waived, Waiver};
@@ -106,4 +108,118 @@ async fn waiver_leaves_its_comment_and_still_counts() {
     assert_eq!(store.waivers(Waiver::Order, &[run]).await.unwrap(), [waived("a")]);
     assert_eq!(store.waivers(Waiver::Failure, &[run]).await.unwrap(), [waived("b")]);
     assert_eq!(store.waivers(Waiver::Policies, &[run]).await.unwrap(), []);
+}
+
+/// Opens a data directory with one workspace and one failed plan, after these statements.
+async fn edited(statements: &str) -> (tempfile::TempDir, Store, WorkspaceId) {
+    let dir = tempfile::tempdir().unwrap();
+    populated(dir.path(), &Keyring::default()).await.close().await;
+    let mut db = SqliteConnectOptions::new().filename(dir.path().join(DATABASE)).connect().await.unwrap();
+    let script = format!(
+        "INSERT INTO tracked (kind, owner, name, data) VALUES ('relabeling', '', '', 'null');
+        {statements};
+        DELETE FROM tracked WHERE kind = 'relabeling'"
+    );
+    sqlx::raw_sql(sqlx::AssertSqlSafe(script)).execute(&mut db).await.unwrap();
+    let store = Store::open(dir.path()).await.unwrap();
+    let workspace = store.workspaces().await.unwrap()[0].id;
+    (dir, store, workspace)
+}
+
+#[tokio::test]
+async fn apply_is_recorded_from_a_run_that_the_record_types_cannot_read() {
+    let plan = json!({
+        "additions": 1, "changes": 2, "destructions": 3, "imports": 4,
+        "basis": { "hazard": { "incomplete_apply": "run-0123456789abcdef" } },
+        "reviewed": {
+            "pull-request": { "number": 7, "title": "Grow", "author": "dan", "url": "u" },
+            "run": "run-1111111111111111", "difference-count": 0,
+        },
+        "approvals": { "confirmations": [
+            { "by": "bob", "seen": ["first-plan", "incomplete-apply run-0123456789abcdef"], "rules": { "two": true } },
+            { "by": "ada", "rules": { "two": false } },
+        ] },
+    });
+    let (_dir, store, _) = edited(&format!(
+        r#"UPDATE runs SET state = 'applied', confirmed_by = 'bob', logs = 'of another form', plan = '{plan}',
+            status_timestamps = '{{"applying-at":"2026-01-01T00:00:00Z"}}';
+        INSERT INTO upgrades_due VALUES (5), (9)"#
+    ))
+    .await;
+
+    let filter = store::AppliesFilter {
+        organization: lifecycle::id::OrganizationId::CONFIG_FILE,
+        visible: store::Visibility::All,
+        workspaces: None,
+        since: None,
+        until: None,
+        before: None,
+    };
+    let page = store.applies(&filter, 9).await.unwrap();
+    assert_eq!(page.gaps, [""; 0]);
+    let applied = json!(page.applies[0]);
+    let warning =
+        |words: &str| json!({ "by": "bob", "what": format!("Confirmed although {words}"), "why": null });
+    let expected = json!({
+        "kind": "apply", "result": "applied", "started_at": "2026-01-01T00:00:00Z",
+        "counts": { "add": 1, "change": 2, "destroy": 3, "import": 4, "forget": 0, "move": 0 },
+        "authors": ["dan"], "approvers": ["bob"], "uncounted_confirmers": ["ada"], "is_reviewed_plan": true,
+        "overrides": [
+            warning("no plan of the workspace was empty or confirmed yet"),
+            warning("the apply of run-0123456789abcdef was incomplete"),
+        ],
+    });
+    for (name, value) in expected.as_object().unwrap() {
+        assert_eq!(applied[name], *value, "{name}");
+    }
+}
+
+#[tokio::test]
+async fn location_gets_its_parts_and_keeps_its_fingerprint() {
+    let fingerprint = store::Digest::of(b"a location");
+    let description = "s3: bucket b, key k, Terraform workspace default, partition aws";
+    let (_dir, store, workspace) = edited(&format!(
+        "UPDATE workspaces SET backend_fingerprint = '{fingerprint}', backend_parts = '{description}';
+        INSERT INTO upgrades_due VALUES (12)"
+    ))
+    .await;
+
+    let location = store.state_binding(workspace).await.unwrap().backend.unwrap();
+    assert_eq!(location.fingerprint, fingerprint);
+    assert_eq!(location.parts.to_string(), description);
+    assert!(location.parts.has_namespace("partition"));
+}
+
+#[tokio::test]
+async fn first_people_include_those_of_the_history() {
+    let (_dir, store, _) = edited("INSERT INTO upgrades_due VALUES (14)").await;
+    let tokens = vec![store::Digest::of(b"a token")];
+    let operator = store::Person { name: "operator".into(), tokens, ..Default::default() };
+
+    store.record_first_people(vec![operator.clone()]).await.unwrap();
+
+    assert!(!store.is_upgrade_due(UpgradeStep::FirstPeople).await.unwrap());
+    assert!(store.person("ada").await.unwrap().is_some());
+    let token = store.all_objects::<store::Token>().await.unwrap().remove(0);
+    assert_eq!(token.data.made_with, Vec::from_iter(operator.credentials()));
+}
+
+#[tokio::test]
+async fn fingerprints_are_replaced_in_the_baseline_and_in_final_runs() {
+    let fingerprints = |source: &str| json!({ "source": source, "var_files": "kept", "location": null, "values": { source: { "url": "u" } } });
+    let (_dir, store, workspace) = edited(&format!(
+        "UPDATE workspaces SET baseline = '{}'; UPDATE runs SET plan = json_set(plan, '$.basis', json('{}'))",
+        json!({ "fingerprints": fingerprints("old") }),
+        json!({ "fingerprints": fingerprints("old"), "respelled": ["older"] }),
+    ))
+    .await;
+
+    let new = [("old".into(), "new".into()), ("older".into(), "newer".into())];
+    store.replace_fingerprints(workspace, new.into()).await.unwrap();
+
+    assert_eq!(json!(store.baseline(workspace).await.unwrap().fingerprints), fingerprints("new"));
+    let run = store.current_state(workspace).await.unwrap().unwrap().run.unwrap();
+    let run = store.run(run).await.unwrap();
+    assert_eq!(json!(run.basis().unwrap().fingerprints), fingerprints("new"));
+    assert_eq!(run.basis().unwrap().respelled, ["newer"]);
 }

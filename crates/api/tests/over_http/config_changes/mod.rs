@@ -155,6 +155,7 @@ async fn checksums_of_format_7_yield_only_real_changes() {
     old["approval.two"].as_object_mut().unwrap().remove("forge_reviews");
     old["workspace.own"].as_object_mut().unwrap().remove("confirm_first_plan");
     site.server.sql(&format!("UPDATE audit_baseline SET settings = '{}'", Value::Object(old))).await;
+    site.server.sql("INSERT INTO upgrades_due VALUES (13)").await;
 
     site.server.restart(site.write(&blocks("auto_apply = true")).unwrap()).await;
 
