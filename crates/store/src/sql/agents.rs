@@ -1,11 +1,11 @@
 //! The `agents` table.
 
 use jiff::Timestamp;
-use lifecycle::id::{AgentId, AgentPoolId, WorkspaceId};
+use lifecycle::id::AgentId;
 
 use super::read::{Record, json, time};
 use crate::Error;
-use crate::db::{Db, Row, Statement, query};
+use crate::db::{Db, Row, query};
 use crate::record::Agent;
 
 fn read(row: &Row) -> Result<Agent, Error> {
@@ -47,11 +47,4 @@ pub(crate) async fn remove_unseen(db: &mut Db, since: Timestamp) -> Result<(), E
         AND id NOT IN (SELECT agent FROM jobs WHERE state IN ('offered', 'claimed', 'started') AND agent IS NOT NULL)";
     query(delete).bind(time(since)).execute(db).await?;
     Ok(())
-}
-
-pub(crate) async fn workspaces_of(db: &mut Db, pool: AgentPoolId) -> Result<Vec<WorkspaceId>, Error> {
-    let mut select = Statement::new("SELECT id FROM workspaces WHERE removed_at IS NULL AND ");
-    select.push_json_text("settings", "execution-mode", "agent").push(" = ").push_bind(pool.to_string());
-    let rows = select.push(" ORDER BY name").fetch_all(db).await?;
-    rows.iter().map(|row| Record::new(row)?.parse("id")).collect()
 }

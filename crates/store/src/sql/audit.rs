@@ -173,10 +173,6 @@ pub(crate) async fn remove_before(db: &mut Db, before: Timestamp, max: u32) -> R
     query(delete).bind(time(before)).bind(i64::from(max)).execute(db).await
 }
 
-pub(crate) async fn baseline(db: &mut Db) -> Result<Option<String>, Error> {
-    query("SELECT settings FROM audit_baseline WHERE id = 'config'").optional(db).await
-}
-
 pub(crate) async fn set_baseline(db: &mut Db, settings: &str) -> Result<(), Error> {
     let upsert = "INSERT INTO audit_baseline (id, settings) VALUES ('config', $1) \
         ON CONFLICT (id) DO UPDATE SET settings = $1 WHERE audit_baseline.settings <> $1";

@@ -120,20 +120,6 @@ pub(crate) async fn current_of(
     })
 }
 
-pub(crate) async fn verdicts(
-    db: &mut Db,
-    ids: &[ConfigurationVersionId],
-) -> Result<Vec<(ConfigurationVersionId, Verdict)>, Error> {
-    let mut select =
-        Statement::new("SELECT id, verdict FROM configuration_versions WHERE verdict IS NOT NULL AND id");
-    super::push_in(&mut select, ids);
-    super::all(&select.fetch_all(db).await?, |row| {
-        let record = Record::new(row)?;
-        let is_accepted = record.get::<&str>("verdict")? == Verdict::Accepted.as_str();
-        Ok((record.parse("id")?, if is_accepted { Verdict::Accepted } else { Verdict::Rejected }))
-    })
-}
-
 pub(crate) async fn set_verdict(
     db: &mut Db,
     id: ConfigurationVersionId,

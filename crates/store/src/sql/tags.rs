@@ -2,8 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use lifecycle::id::OrganizationId;
-
 use super::push_in;
 use crate::Error;
 use crate::db::{Db, Statement, query};
@@ -63,26 +61,5 @@ pub(crate) async fn change(
             .await?;
         }
     }
-    Ok(())
-}
-
-/// Returns the organization's tag names, each with its workspace count.
-pub(crate) async fn of_organization(
-    db: &mut Db,
-    organization: OrganizationId,
-) -> Result<Vec<(String, i64)>, Error> {
-    let select = query(
-        "SELECT t.key, count(*) FROM tags t JOIN workspaces w ON w.id = t.owner \
-         WHERE t.kind = 'name' AND w.organization = $1 AND w.removed_at IS NULL GROUP BY t.key ORDER BY t.key",
-    );
-    select.bind(organization.to_string()).all(db).await
-}
-
-/// Removes these tag names from every workspace of the organization.
-pub(crate) async fn remove(db: &mut Db, organization: OrganizationId, keys: &[String]) -> Result<(), Error> {
-    let mut delete = Statement::new("DELETE FROM tags WHERE kind = 'name' AND key");
-    push_in(&mut delete, keys);
-    delete.push(" AND owner IN (SELECT id FROM workspaces WHERE organization = ");
-    delete.push_bind(organization.to_string()).push(")").execute(db).await?;
     Ok(())
 }

@@ -51,11 +51,6 @@ pub(crate) async fn write(db: &mut Db, writes: &[TrackedWrite]) -> Result<(), Er
     Ok(())
 }
 
-/// The kinds and owners that have records.
-pub(crate) async fn owners(db: &mut Db) -> Result<Vec<(String, String)>, Error> {
-    query("SELECT DISTINCT kind, owner FROM tracked").all(db).await
-}
-
 pub(crate) async fn remove_all(db: &mut Db, kind: &str, owner: &str) -> Result<(), Error> {
     query("DELETE FROM tracked WHERE kind = $1 AND owner = $2").bind(kind).bind(owner).execute(db).await?;
     Ok(())

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use futures::TryStreamExt as _;
 use jiff::Timestamp;
 use lifecycle::AccessLevel;
-use lifecycle::id::{OrganizationId, ProjectId, SshKeyId, WorkspaceId};
+use lifecycle::id::{OrganizationId, ProjectId, WorkspaceId};
 
 use super::blob_refs::{self, Holder};
 use super::read::{Record, exists, json, time};
@@ -244,13 +244,6 @@ pub(crate) async fn with_project_state(db: &mut Db) -> Result<HashSet<WorkspaceI
     with_flag(db, "project_remote_state").await
 }
 
-/// Returns the project of each live workspace.
-pub(crate) async fn projects(db: &mut Db) -> Result<HashMap<WorkspaceId, ProjectId>, Error> {
-    let select = "SELECT id, project FROM workspaces WHERE removed_at IS NULL";
-    let rows: Vec<(String, String)> = query(select).all(db).await?;
-    Ok(rows.iter().filter_map(|(id, project)| Some((id.parse().ok()?, project.parse().ok()?))).collect())
-}
-
 /// Returns the projects that have a visible workspace which is live or has resources.
 pub(crate) async fn visible_projects(db: &mut Db, visible: &Visibility) -> Result<HashSet<ProjectId>, Error> {
     let mut select = Statement::new(
@@ -272,12 +265,6 @@ async fn with_flag(db: &mut Db, column: &'static str) -> Result<HashSet<Workspac
     Ok(ids.iter().filter_map(|id| id.parse().ok()).collect())
 }
 
-/// The names of the workspaces whose runs use the key.
-pub(crate) async fn with_ssh_key(db: &mut Db, key: SshKeyId) -> Result<Vec<String>, Error> {
-    let select = "SELECT name FROM workspaces WHERE removed_at IS NULL AND ssh_key = $1 ORDER BY name";
-    query(select).bind(key.to_string()).all(db).await
-}
-
 /// The workspaces that are managed through the API, and have a repository or drift detection.
 pub(crate) async fn automated(db: &mut Db) -> Result<Vec<(Workspace, Settings)>, Error> {
     let select =
@@ -291,21 +278,6 @@ pub(crate) async fn automated(db: &mut Db) -> Result<Vec<(Workspace, Settings)>,
         found.push((by_id(db, id).await?, settings));
     }
     Ok(found)
-}
-
-/// Returns the settings of these workspaces, omitting config file workspaces.
-pub(crate) async fn settings_with(
-    db: &mut Db,
-    ids: &[WorkspaceId],
-) -> Result<HashMap<WorkspaceId, Settings>, Error> {
-    let mut select = Statement::new("SELECT id, settings FROM workspaces WHERE settings IS NOT NULL AND id");
-    push_in(&mut select, ids);
-    let rows = select.fetch_all(db).await?;
-    let read = |row: &Row| {
-        let record = Record::new(row)?;
-        Ok((record.parse("id")?, record.json("settings")?))
-    };
-    rows.iter().map(read).collect()
 }
 
 pub(crate) async fn set_access(

@@ -7,7 +7,9 @@ use lifecycle::{Execution, Stage};
 
 use super::{Change, Records, Store, runs};
 use crate::consent_inputs::Lapses;
+use crate::db::Statement;
 use crate::record::{Agent, JobRecord, JobUpdate, Launch};
+use crate::sql::read::Record;
 use crate::writer::Tx;
 use crate::{Error, RecordError, sql};
 
@@ -174,6 +176,9 @@ impl Records {
 
     /// The API-managed workspaces that use a pool.
     pub async fn workspaces_of_pool(&self, pool: AgentPoolId) -> Result<Vec<WorkspaceId>, Error> {
-        sql::agents::workspaces_of(&mut self.reader().await?, pool).await
+        let mut select = Statement::new("SELECT id FROM workspaces WHERE removed_at IS NULL AND ");
+        select.push_json_text("settings", "execution-mode", "agent").push(" = ").push_bind(pool.to_string());
+        let rows = select.push(" ORDER BY name").fetch_all(&mut self.reader().await?).await?;
+        rows.iter().map(|row| Record::new(row)?.parse("id")).collect()
     }
 }

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 
 use super::{Records, Store};
 use crate::consent_inputs::Lapses;
+use crate::db::query;
 use crate::record::{AuditCursor, AuditEntry, AuditEvent};
 use crate::{Error, audited, sql};
 
@@ -94,6 +95,8 @@ impl Records {
 
     /// The last baseline given to [`Store::record_config_audit`].
     pub async fn config_audit_baseline(&self) -> Result<Option<String>, Error> {
-        sql::audit::baseline(&mut self.reader().await?).await
+        query("SELECT settings FROM audit_baseline WHERE id = 'config'")
+            .optional(&mut self.reader().await?)
+            .await
     }
 }

@@ -7,10 +7,12 @@ use lifecycle::id::{ConfigurationVersionId, WorkspaceId};
 
 use super::{Change, Records, Store};
 use crate::consent_inputs::Lapses;
+use crate::db::Statement;
 use crate::record::{
     ConfigurationResult, ConfigurationStatus, ConfigurationVersion, NewConfigurationVersion, Page,
     PageRequest, Verdict,
 };
+use crate::sql::read::Record;
 use crate::writer::Tx;
 use crate::{Digest, Error, sql};
 
@@ -101,7 +103,17 @@ impl Records {
         &self,
         ids: &[ConfigurationVersionId],
     ) -> Result<HashMap<ConfigurationVersionId, Verdict>, Error> {
-        Ok(sql::configurations::verdicts(&mut self.reader().await?, ids).await?.into_iter().collect())
+        let mut select =
+            Statement::new("SELECT id, verdict FROM configuration_versions WHERE verdict IS NOT NULL AND id");
+        sql::push_in(&mut select, ids);
+        let mut verdicts = HashMap::new();
+        for row in select.fetch_all(&mut self.reader().await?).await? {
+            let record = Record::new(&row)?;
+            let is_accepted = record.get::<&str>("verdict")? == Verdict::Accepted.as_str();
+            verdicts
+                .insert(record.parse("id")?, if is_accepted { Verdict::Accepted } else { Verdict::Rejected });
+        }
+        Ok(verdicts)
     }
 
     /// The workspace's configuration versions, newest first.

@@ -10,6 +10,7 @@ use lifecycle::id::{
 
 use super::{Records, Store};
 use crate::consent_inputs::Lapses;
+use crate::db::{Statement, query};
 use crate::record::{
     Link, Links, Membership, Object, ObjectData, ObjectFilter, Organization, Page, PageRequest, Project,
     Relink, TagKind, Team,
@@ -240,7 +241,13 @@ impl Store {
     /// Removes these tag names from every workspace of the organization.
     pub async fn remove_tags(&self, organization: OrganizationId, keys: Vec<String>) -> Result<(), Error> {
         self.write(Lapses::Nowhere, move |tx| {
-            Box::pin(async move { sql::tags::remove(tx.sql(), organization, &keys).await })
+            Box::pin(async move {
+                let mut delete = Statement::new("DELETE FROM tags WHERE kind = 'name' AND key");
+                sql::push_in(&mut delete, &keys);
+                delete.push(" AND owner IN (SELECT id FROM workspaces WHERE organization = ");
+                delete.push_bind(organization.to_string()).push(")").execute(tx.sql()).await?;
+                Ok(())
+            })
         })
         .await
     }
@@ -342,6 +349,11 @@ impl Records {
         &self,
         organization: OrganizationId,
     ) -> Result<Vec<(String, i64)>, Error> {
-        sql::tags::of_organization(&mut self.reader().await?, organization).await
+        let select = query(
+            "SELECT t.key, count(*) FROM tags t JOIN workspaces w ON w.id = t.owner \
+             WHERE t.kind = 'name' AND w.organization = $1 AND w.removed_at IS NULL \
+             GROUP BY t.key ORDER BY t.key",
+        );
+        select.bind(organization.to_string()).all(&mut self.reader().await?).await
     }
 }

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 
 use super::{Change, Records, Store};
 use crate::consent_inputs::Lapses;
+use crate::db::query;
 use crate::record::{AuditEvent, Tracked, TrackedWrite};
 use crate::writer::Tx;
 use crate::{Error, Extent, sql};
@@ -101,6 +102,6 @@ impl Records {
 
     /// The kinds and owners that have records.
     pub async fn tracked_owners(&self) -> Result<Vec<(String, String)>, Error> {
-        sql::tracked::owners(&mut self.reader().await?).await
+        query("SELECT DISTINCT kind, owner FROM tracked").all(&mut self.reader().await?).await
     }
 }

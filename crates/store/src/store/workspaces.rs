@@ -8,11 +8,12 @@ use lifecycle::{State, queue};
 
 use super::{Change, Records, Store};
 use crate::consent_inputs::Lapses;
-use crate::db::Db;
+use crate::db::{Db, Statement, query};
 use crate::record::{
     Lock, NewWorkspace, Origin, Page, PageRequest, Project, Relink, RunTrigger, Settings, StateStorage,
     TagKind, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
 };
+use crate::sql::read::Record;
 use crate::{Digest, Error, LockError, sql};
 
 /// A removed workspace keeps its name while it has resources, so that users can still find it.
@@ -149,7 +150,15 @@ impl Store {
 
     /// Returns the settings of these workspaces, omitting config file workspaces.
     pub async fn settings_with(&self, ids: &[WorkspaceId]) -> Result<HashMap<WorkspaceId, Settings>, Error> {
-        sql::workspaces::settings_with(&mut self.reader().await?, ids).await
+        let mut select =
+            Statement::new("SELECT id, settings FROM workspaces WHERE settings IS NOT NULL AND id");
+        sql::push_in(&mut select, ids);
+        let mut found = HashMap::new();
+        for row in select.fetch_all(&mut self.reader().await?).await? {
+            let record = Record::new(&row)?;
+            found.insert(record.parse("id")?, record.json("settings")?);
+        }
+        Ok(found)
     }
 
     /// Atomically locks the workspace.
@@ -261,7 +270,8 @@ impl Records {
 
     /// The names of the workspaces whose runs use the key.
     pub async fn workspaces_with_ssh_key(&self, key: SshKeyId) -> Result<Vec<String>, Error> {
-        sql::workspaces::with_ssh_key(&mut self.reader().await?, key).await
+        let select = "SELECT name FROM workspaces WHERE removed_at IS NULL AND ssh_key = $1 ORDER BY name";
+        query(select).bind(key.to_string()).all(&mut self.reader().await?).await
     }
 
     /// The workspaces that share their state with all others of their organization.
@@ -276,7 +286,9 @@ impl Records {
 
     /// Returns the project of each live workspace.
     pub async fn projects_of_workspaces(&self) -> Result<HashMap<WorkspaceId, ProjectId>, Error> {
-        sql::workspaces::projects(&mut self.reader().await?).await
+        let select = "SELECT id, project FROM workspaces WHERE removed_at IS NULL";
+        let rows: Vec<(String, String)> = query(select).all(&mut self.reader().await?).await?;
+        Ok(rows.iter().filter_map(|(id, project)| Some((id.parse().ok()?, project.parse().ok()?))).collect())
     }
 
     /// Returns all workspaces, including removed ones, sorted by name.
