@@ -7,6 +7,9 @@ from typing import Any
 from .daemon import Daemon
 from .util import TIMEOUT_SECONDS
 
+# In `team.hcl`, stands for the server of `external.tfstate`.
+BACKEND_PROXY = "http://proxy-of-the-backend.test"
+
 
 def document(daemon: Daemon, path: str) -> Any:
     """The answer to /api/`path`. The audit log has a document on each line."""
