@@ -40,6 +40,12 @@ pub struct Answers {
     pub documents: BTreeMap<String, Value>,
     /// The log of each plan and apply.
     logs: BTreeMap<String, String>,
+    /// From format 8 on, the workspace that has each kind of flag.
+    #[serde(default)]
+    pub flagged: BTreeMap<String, String>,
+    /// From format 8 on, documents with all of their members. A test chooses those that it compares.
+    #[serde(default)]
+    pub whole: BTreeMap<String, Value>,
 }
 
 pub struct Kept {
@@ -121,7 +127,7 @@ impl Kept {
     }
 
     /// The audit log has a document on each line.
-    async fn document(&self, path: &str) -> Value {
+    pub async fn document(&self, path: &str) -> Value {
         let text = self.get(path, &token("owner")).await.error_for_status().unwrap().text().await.unwrap();
         let parse = |text| serde_json::from_str::<Value>(text).unwrap();
         if path.ends_with("audit-log") { text.lines().map(parse).collect() } else { parse(&text) }
@@ -142,7 +148,7 @@ fn environment(forge: &Forge) -> [(&'static str, &str); 3] {
 }
 
 /// Whether `found` has every recorded member and element. It may have more.
-fn has(found: &Value, recorded: &Value) -> bool {
+pub fn has(found: &Value, recorded: &Value) -> bool {
     match (found, recorded) {
         (Value::Object(_), Value::Object(members)) => {
             members.iter().all(|(name, one)| has(&found[name], one))

@@ -8,10 +8,24 @@ use serde_json::Value;
 use super::kept::Kept;
 use crate::support::{World, auto_apply, run_with_config_ok, token};
 
+/// The parts of the runs that the story leaves unfinished.
+pub(super) const UNFINISHED: [&str; 10] = [
+    "waiting",
+    "approved",
+    "frozen",
+    "emptied",
+    "rejected",
+    "undecided",
+    "doubting",
+    "unrefreshed",
+    "claimed",
+    "endorsed",
+];
+
 /// The archives are embedded, because the test's user may be unable to read the repository.
 macro_rules! formats {
     ($($module:ident: $number:literal,)*) => {$(
-        mod $module {
+        pub(super) mod $module {
             pub const ARCHIVE: &[u8] = include_bytes!(concat!("../../kept/format-", $number, ".tar.gz"));
 
             #[tokio::test]
@@ -34,6 +48,7 @@ formats! {
     format_5: 5,
     format_6: 6,
     format_7: 7,
+    format_8: 8,
 }
 
 async fn continues(format: u8, mut kept: Kept) {
@@ -108,7 +123,7 @@ async fn restores(format: u8, mut kept: Kept) {
     run_with_config_ok(&kept.world, &["restore", backup.to_str().unwrap()]);
     kept.start_daemon();
     let mut ended = Vec::new();
-    for part in ["waiting", "approved", "frozen", "emptied"] {
+    for part in UNFINISHED {
         ended.extend(kept.run(part).await);
     }
     assert!(!kept.accepts("team").await, "a restore holds API tokens");
@@ -156,7 +171,18 @@ async fn assert_access_and_holds(format: u8, kept: &Kept) {
             list.lines().filter(|line| line.contains(label)).filter_map(|line| line.split(' ').next()),
         )
     };
-    if format >= 7 {
+    if format >= 8 {
+        assert_eq!(
+            with("stopped by owner"),
+            ["change-stopped", "paused", "spared", "stopped", "withdrawn"],
+            "{list}"
+        );
+        assert_eq!(with("undone by owner"), ["undone"], "{list}");
+        assert_eq!(with("rolled back by owner"), ["older-code"], "{list}");
+        assert_eq!(with("state repaired by owner"), ["repaired"], "{list}");
+        assert_eq!(with("state replaced by owner"), ["rolled-back", "state-pushed"], "{list}");
+        assert_eq!(with("hotfix by owner"), ["half-destroyed", "hotfixed", "uploaded"], "{list}");
+    } else if format == 7 {
         assert_eq!(with("stopped by owner"), ["paused", "stopped"], "{list}");
         assert_eq!(with("rolled back by owner"), ["undone"], "{list}");
         assert_eq!(with("state repaired by owner"), ["repaired"], "{list}");
@@ -182,7 +208,7 @@ async fn assert_still_usable(format: u8, kept: &Kept) {
     kept.assert_intact();
 }
 
-async fn output(world: &World, workspace: &str, name: &str) -> Value {
+pub(super) async fn output(world: &World, workspace: &str, name: &str) -> Value {
     world.state(workspace).await.unwrap()["outputs"][name]["value"].take()
 }
 

@@ -1,0 +1,211 @@
+//! What format 8 is the first to have: every kind of flag, a doubt, a claim, a team's variables, a review, failures, an
+//! external state and the record of applies.
+
+use client::{NewRun, RunAction};
+use serde_json::{Value, json};
+
+use super::kept::{Kept, has};
+use super::team::{UNFINISHED, cli, format_8, output};
+use crate::support::{auto_apply, wait_for};
+
+/// In `team.hcl`, stands for the server of `external.tfstate`.
+const BACKEND_PROXY: &str = "http://proxy-of-the-backend.test";
+const APPLIES: &str = "signalbox/v1/organizations/acme/applies";
+
+fn start() -> Kept {
+    let mut kept = Kept::unpack(format_8::ARCHIVE);
+    kept.start_daemon();
+    cli(&kept.world, &["vcs", "sync"]);
+    kept
+}
+
+#[tokio::test]
+async fn records_of_format_8_are_whole_and_still_decide() {
+    let kept = start();
+    assert_results(&kept).await;
+    assert_flags(&kept).await;
+    assert_applies(&kept).await;
+    assert_waits(&kept).await;
+    assert_review(&kept).await;
+    assert_doubt(&kept).await;
+    assert_team_variables(&kept).await;
+    assert_external_states(&kept).await;
+
+    let world = &kept.world;
+    let unrefreshed = kept.run("unrefreshed").await.unwrap();
+    world.act("ada", &unrefreshed, RunAction::Apply).await.unwrap();
+    world.reaches(&unrefreshed, "Applied").await;
+    assert_eq!(output(world, "unrefreshed", "size").await, "large");
+    assert_eq!(extension(&kept, &unrefreshed.id).await["refresh-used"], "skipped");
+    kept.assert_intact();
+}
+
+/// A test of wording: a release may reword these, but must not lose what they say.
+#[tokio::test]
+async fn errors_and_warnings_of_format_8_read_as_before() {
+    let kept = start();
+    assert_same(&kept, "v2/runs/", &["/data/attributes/signalbox/error"]).await;
+    for (path, recorded) in &kept.answers.whole {
+        if path.ends_with("/status") {
+            let found = kept.document(path).await;
+            assert_eq!(members(&found["flags"], "message"), members(&recorded["flags"], "message"), "{path}");
+        }
+    }
+}
+
+/// Compares these members of each document whose path has this prefix.
+async fn assert_same(kept: &Kept, prefix: &str, pointers: &[&str]) {
+    for (path, recorded) in &kept.answers.whole {
+        if !path.starts_with(prefix) {
+            continue;
+        }
+        let found = kept.document(path).await;
+        for pointer in pointers {
+            assert_eq!(found.pointer(pointer), recorded.pointer(pointer), "{path}: {pointer}");
+        }
+    }
+}
+
+async fn assert_results(kept: &Kept) {
+    let results = [
+        "/data/attributes/refresh",
+        "/data/attributes/signalbox/state",
+        "/data/attributes/signalbox/refresh-used",
+        "/data/attributes/signalbox/plan-counts",
+        "/data/attributes/signalbox/has-failed-hook",
+    ];
+    assert_same(kept, "v2/runs/", &results).await;
+    for part in ["misplanned", "mistaken", "provisional"] {
+        let path = format!("signalbox/v1/runs/{}/plan-errors", kept.answers.runs[part]);
+        let found = kept.document(&path).await;
+        assert!(found[0].is_object() && has(&found, &kept.answers.whole[&path]), "{part}: {found}");
+    }
+    for part in ["misplanned", "mistaken", "provisional", "uninitialized", "hooked", "failed", "killed"] {
+        assert!(kept.run(part).await.unwrap().error().is_some(), "{part}");
+    }
+}
+
+async fn assert_flags(kept: &Kept) {
+    assert_eq!(kept.answers.flagged.len(), 20);
+    for (kind, name) in &kept.answers.flagged {
+        let path = format!("signalbox/v1/workspaces/{}/status", kept.world.workspace(name).await.id);
+        let recorded = &kept.answers.whole[&path]["flags"];
+        let found = kept.document(&path).await;
+        // The status of a destroyed workspace lists no flag. A plan shows it.
+        assert!(recorded[0].is_object() || kind == "destroyed", "{kind}");
+        for member in ["code", "by", "at", "run"] {
+            assert_eq!(members(&found["flags"], member), members(recorded, member), "{kind}");
+        }
+    }
+    for (name, code) in [("restored", "restored"), ("half-moved", "partial-change"), ("uploaded", "hotfix")] {
+        let run = replace_server(kept, name);
+        waits_for(kept, &run, code).await;
+    }
+    let revival = kept.world.queue_as("ada", "destroyed", auto_apply()).await;
+    waits_for(kept, &revival.id, "hotfix").await;
+}
+
+async fn assert_applies(kept: &Kept) {
+    let recorded = &kept.answers.whole[APPLIES];
+    let found = kept.document(APPLIES).await;
+    assert_eq!(members(&found["applies"], "id"), members(&recorded["applies"], "id"));
+    assert!(has(&found["applies"], &recorded["applies"]), "{found}");
+    assert!(found["gaps"][0].is_string(), "the restore has left a gap");
+}
+
+async fn assert_waits(kept: &Kept) {
+    for part in UNFINISHED {
+        let id = &kept.answers.runs[part];
+        let recorded = &kept.answers.whole[&format!("v2/runs/{id}")]["data"]["attributes"]["signalbox"];
+        assert_eq!(codes(kept, id).await, members(&recorded["wait-reasons"], "code"), "{part}");
+    }
+    let claimed = &kept.answers.runs["claimed"];
+    assert!(codes(kept, claimed).await.contains(&json!("destroys-claimed-resource")));
+    let shown = cli(&kept.world, &["run", "show", claimed]);
+    assert!(shown.contains("aws_sns_topic.alerts") && shown.contains("workspace claimant"), "{shown}");
+}
+
+async fn assert_review(kept: &Kept) {
+    let reviewed = json!([{
+        "id": kept.answers.runs["reviewed"],
+        "approvers": ["rex"],
+        "reviewers": [{ "login": "outsider", "user": "rex", "verdict": "approved", "void_because": null }],
+    }]);
+    assert!(has(&kept.document(APPLIES).await["applies"], &reviewed));
+    let endorsed = codes(kept, &kept.answers.runs["endorsed"]).await;
+    assert_eq!(endorsed, ["auto-apply-off"], "the review is its approval");
+}
+
+/// The doubt holds a run that this release queues, too.
+async fn assert_doubt(kept: &Kept) {
+    cli(&kept.world, &["run", "discard", &kept.answers.runs["doubting"]]);
+    let run = replace_server(kept, "doubting");
+    waits_for(kept, &run, "upstream-not-applied").await;
+}
+
+/// The team's values are outputs. The last apply has recorded which of them applied.
+async fn assert_team_variables(kept: &Kept) {
+    let world = &kept.world;
+    let run = world.queue_as("ada", "payments", NewRun::default()).await;
+    world.reaches(&run, "No Changes").await;
+    for name in ["size", "password", "zone"] {
+        assert_eq!(output(world, "payments", name).await, format!("{name}-of-the-team"));
+    }
+    let start = "workspace \"payments\" {\n";
+    let overriding = format!("{start}variables = {{ size = \"of-the-file\" }}\n");
+    world.change_config(|config| config.replace(start, &overriding)).await;
+    let run = replace_server(kept, "payments");
+    waits_for(kept, &run, "team-values-changed").await;
+}
+
+async fn assert_external_states(kept: &Kept) {
+    let location = ["/data/attributes/signalbox/state-kept-by", "/data/attributes/signalbox/state-location"];
+    assert_same(kept, "v2/workspaces/", &location).await;
+
+    let world = &kept.world;
+    let state = std::fs::read_to_string(world.path().join("external.tfstate")).unwrap();
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = format!("http://{}", listener.local_addr().unwrap());
+    let router = axum::Router::new().fallback(async move || state);
+    let server = tokio::spawn(async { axum::serve(listener, router).await });
+    world.change_config(|config| config.replace(BACKEND_PROXY, &address)).await;
+    let same = world.queue_as("ada", "external", NewRun::default()).await;
+    world.reaches(&same, "No Changes").await;
+
+    let start = "workspace \"external\" {\n";
+    let moved = format!("{start}backend_config = {{ address = \"http://state.test/moved\" }}\n");
+    world.change_config(|config| config.replace(start, &moved)).await;
+    let refused = world.queue_as("ada", "external", NewRun::default()).await;
+    let refused = world.reaches(&refused, "Plan Errored").await;
+    assert!(refused.error().unwrap().contains("http://state.test/external"), "{:?}", refused.error());
+    server.abort();
+}
+
+/// Starts a run that has changes and is confirmed in advance, and returns its ID.
+fn replace_server(kept: &Kept, name: &str) -> String {
+    let command = ["--json", "run", "start", name, "--auto-apply", "--replace", "terraform_data.server"];
+    let started: Value = serde_json::from_str(&cli(&kept.world, &command)).unwrap();
+    started["id"].as_str().unwrap().to_owned()
+}
+
+async fn waits_for(kept: &Kept, run: &str, code: &str) {
+    wait_for(code, async || {
+        let found = extension(kept, run).await;
+        assert_eq!(found["is-final"], false, "{run} ended without {code}: {found}");
+        members(&found["wait-reasons"], "code").contains(&json!(code)).then_some(())
+    })
+    .await;
+}
+
+async fn codes(kept: &Kept, run: &str) -> Vec<Value> {
+    members(&extension(kept, run).await["wait-reasons"], "code")
+}
+
+async fn extension(kept: &Kept, run: &str) -> Value {
+    kept.document(&format!("v2/runs/{run}")).await["data"]["attributes"]["signalbox"].take()
+}
+
+/// One member of each object in a list.
+fn members(list: &Value, name: &str) -> Vec<Value> {
+    list.as_array().into_iter().flatten().map(|object| object[name].clone()).collect()
+}
