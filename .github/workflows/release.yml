@@ -40,6 +40,9 @@ jobs:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
       - run: .ci/dist
+        env:
+          # In a container, git refuses the checkout, which belongs to another user.
+          SIGNALBOX_COMMIT: ${{ github.sha }}
       - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.runner }}

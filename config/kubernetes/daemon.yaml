@@ -51,7 +51,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
-        image: registry.example.com/signalbox:0.1.0
+        image: registry.example.com/signalbox:0.2.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 12

@@ -9,7 +9,7 @@ metadata:
 spec:
   containers:
   - args: []
-    image: registry.example.com/signalbox:0.1.0
+    image: registry.example.com/signalbox:0.2.0
     imagePullPolicy: IfNotPresent
     name: agent
     resources:

@@ -49,6 +49,7 @@ mod error;
 mod evidence;
 mod examine;
 mod flagging;
+mod format;
 mod outage;
 mod read_cache;
 mod record;
@@ -82,6 +83,7 @@ pub use error::{
     RecordError, StateConflict, SyncError, unless_lost,
 };
 pub use examine::{IntegrityReport, Problem, examine, held_or_orphaned, stalled_runs};
+pub use format::{EarlierData, data_format, earlier_data};
 pub use outage::Outage;
 pub use read_cache::ReadCache;
 pub use record::{
@@ -112,6 +114,7 @@ pub use record::{
     AuditCursor, AuditEntry, AuditEvent, AuditResource, ConfigNames, InvalidAuditCursor, Module,
     ModuleVersion, Resources, WorkspaceName,
 };
+pub use record::{LocationPart, LocationParts};
 pub use restore::{StagedRestore, restore};
 pub use revision::{Extent, Revision};
 pub use sql::baselines::Standing;

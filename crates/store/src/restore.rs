@@ -51,7 +51,10 @@ pub async fn restore(
     })
     .await?;
     KeysInUse::read(&staging.path)?.check(keys)?;
-    let findings = Findings::of_file(&staging.path.join(DATABASE), true).await?;
+    let findings = match Findings::of_file(&staging.path.join(DATABASE), true).await {
+        Err(Error::NewerRelease { .. }) => return Err(too_new(&manifest)),
+        findings => findings?,
+    };
     let inventory =
         Inventory::of(findings, &BlobSource::local(&staging.path), &staging.path, keys, true).await?;
     // some readers do not verify a blob, so a corrupt one is worse than a missing one
@@ -193,6 +196,13 @@ fn broken(reason: impl std::fmt::Display) -> Error {
     ))
 }
 
+fn too_new(manifest: &Manifest) -> Error {
+    let release = &manifest.release;
+    Error::Refused(format!(
+        "this backup was written by a newer release: install signalbox {release} to restore it"
+    ))
+}
+
 /// Returns the manifest and the number of blobs.
 fn unpack(from: impl Read, into: &Path) -> Result<(Manifest, u64), Error> {
     let mut archive = tar::Archive::new(GzDecoder::new(io::BufReader::new(from)));
@@ -203,8 +213,7 @@ fn unpack(from: impl Read, into: &Path) -> Result<(Manifest, u64), Error> {
     }
     let manifest: Manifest = serde_json::from_reader(io::BufReader::new(first)).map_err(broken)?;
     if manifest.format > FORMAT {
-        let release = manifest.release;
-        return Err(Error::Refused(format!("this backup was written by a newer release: use {release}")));
+        return Err(too_new(&manifest));
     }
     let mut blobs = 0;
     for entry in entries {

@@ -19,7 +19,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::check::{check_local_paths, check_policy_sets};
-use super::{pass_env, terraform};
+use super::{pass_env, terraform, upgrade_steps};
 use crate::daemon::isolation;
 use crate::storage_settings;
 
@@ -377,6 +377,9 @@ async fn check_data(config: &Config, deep: bool, findings: &mut Findings) {
         return;
     }
     let examined = store::examine(&storage_settings::of(&config.server), deep).await;
+    // A PostgreSQL database of an earlier format is refused.
+    let is_readable = matches!(examined, Ok(_) | Err(store::Error::Refused(_)));
+    let is_earlier = is_readable && check_format(config, findings).await;
     if examined.is_ok() {
         check_workspaces(config, findings).await;
     }
@@ -401,6 +404,13 @@ async fn check_data(config: &Config, deep: bool, findings: &mut Findings) {
         Err(error @ store::Error::NewerRelease { .. }) => {
             findings.bad("data", error.to_string(), "upgrade signalbox");
         }
+        Err(store::Error::Refused(_)) if is_earlier => {
+            findings.warn(
+                "data",
+                "not verified",
+                "run `signalbox doctor` again after the daemon has converted it",
+            );
+        }
         Err(error @ (store::Error::Refused(_) | store::Error::Bucket(_))) => {
             findings.bad("data", error.to_string(), "see docs/operations/postgresql-and-s3.md");
         }
@@ -419,6 +429,35 @@ async fn check_data(config: &Config, deep: bool, findings: &mut Findings) {
             "`signalbox encryption key` creates a key (docs/security/secrets.md)",
         ),
     }
+}
+
+/// Returns whether the daemon has yet to convert the data.
+async fn check_format(config: &Config, findings: &mut Findings) -> bool {
+    let data = match store::earlier_data(&storage_settings::of(&config.server)).await {
+        Ok(Some(data)) => data,
+        Ok(None) => return false,
+        Err(error) => {
+            findings.warn("format", format!("unknown: {error}"), "see docs/operations/upgrading.md");
+            return false;
+        }
+    };
+    findings.warn(
+        "format",
+        format!(
+            "the data has format {}, which the daemon will convert to format {}",
+            data.format,
+            store::data_format()
+        ),
+        format!(
+            "first create a backup, and take all steps that CHANGELOG.md lists for format {} and later",
+            data.format
+        ),
+    );
+    let is_in_kubernetes = std::env::var_os("KUBERNETES_SERVICE_HOST").is_some();
+    for step in upgrade_steps::detect(&data, config, is_in_kubernetes) {
+        findings.warn(step.section, step.found, step.advice);
+    }
+    true
 }
 
 async fn check_runs(config: &Config, findings: &mut Findings) {

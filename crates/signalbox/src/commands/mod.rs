@@ -36,7 +36,10 @@ mod telemetry;
 pub(crate) mod terraform;
 #[cfg(daemon)]
 pub(crate) mod token;
+#[cfg(daemon)]
+mod upgrade_steps;
 mod verbs;
+mod version;
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -86,12 +89,7 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Admin(command) => admin::run(command, &global, output),
         Command::Completions { shell } => completions(shell, output).map(|()| Exit::Success.into()),
         Command::Man { directory } => man_pages(&directory).map(|()| Exit::Success.into()),
-        Command::Version if output.json => output
-            .document(&serde_json::json!({ "version": env!("CARGO_PKG_VERSION") }), false)
-            .map(|()| Exit::Success.into()),
-        Command::Version => output
-            .print(concat!("signalbox ", env!("CARGO_PKG_VERSION"), "\n"))
-            .map(|()| Exit::Success.into()),
+        Command::Version => version::run(output).map(|()| Exit::Success.into()),
         Command::Client(command) => cli::run(*command, &global, output),
     };
     done.unwrap_or_else(|failure| {

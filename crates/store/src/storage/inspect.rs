@@ -29,12 +29,21 @@ impl Storage {
         Bucket::of(self.bucket.as_ref(), binding.bucket.as_deref())
     }
 
-    /// Data that was not moved yet is found in the data directory, whatever the settings say.
-    pub(crate) async fn inspect(&self) -> Result<Inspected, Error> {
-        let (binding, bucket) = (Binding::read(&self.data_dir)?, self.bound_bucket()?);
+    /// A snapshot of the PostgreSQL database, whatever its schema. Data that was not moved yet is found in the data directory,
+    /// whatever the settings say.
+    pub(crate) async fn postgres_snapshot(&self) -> Result<Option<Db>, Error> {
+        let binding = Binding::read(&self.data_dir)?;
         let server = if binding.database.is_some() { Server::of(self, &binding).await? } else { None };
-        let Some(server) = server else { return Ok(Inspected { records: None, bucket }) };
-        let mut db = server.readers.snapshot().await?;
+        let Some(server) = server else { return Ok(None) };
+        server.readers.snapshot().await.map(Some)
+    }
+
+    /// Refuses a PostgreSQL database of another release.
+    pub(crate) async fn inspect(&self) -> Result<Inspected, Error> {
+        let bucket = self.bound_bucket()?;
+        let Some(mut db) = self.postgres_snapshot().await? else {
+            return Ok(Inspected { records: None, bucket });
+        };
         let migration = db.schema_version().await?;
         if migration > migrations::newest_migration() {
             return Err(Error::NewerRelease { path: "database_url".into(), migration });

@@ -78,7 +78,7 @@ pub(crate) enum Command {
         #[arg(value_hint = ValueHint::DirPath)]
         directory: PathBuf,
     },
-    /// Print the version
+    /// Print the version, the commit and the data format
     Version,
 }
 
