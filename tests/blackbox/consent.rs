@@ -93,12 +93,14 @@ async fn new_upload_resumes_auto_apply() {
     };
     world.reaches(&run(terraform::SIMPLE).await, "Applied").await;
     assert_waits_and_discard(&world, &run("").await, "destroys every resource").await;
-    assert_eq!(world.client("operator").auto_apply_pauses().await.unwrap()[0].by, "operator");
-    assert_eq!(world.client("stranger").auto_apply_pauses().await.unwrap(), []);
+    let pause =
+        async || world.client("operator").workspace_with_status("net").await.unwrap().conditions.pause;
+    assert_eq!(pause().await.unwrap().by, "operator");
+    assert!(world.client("stranger").workspace_with_status("net").await.is_err());
 
     world.reaches(&run(&format!("{}{CHANGED}", terraform::SIMPLE)).await, "Applied").await;
 
-    assert_eq!(world.client("operator").auto_apply_pauses().await.unwrap(), []);
+    assert_eq!(pause().await, None);
 }
 
 #[tokio::test]

@@ -61,9 +61,9 @@ fn assert_stable(name: &str, listed: &str, current: &BTreeSet<String>, is_promis
 
 #[test]
 fn only_what_the_manual_shows_is_promised() {
-    let text = "`…/actions/waive` and `runs/{run}` are never-shown\n```json\n{\"cursor\": 1}\n```";
+    let text = "`…/actions/withdraw` and `runs/{run}` are never-shown\n```json\n{\"cursor\": 1}\n```";
     for line in
-        ["/api/signalbox/v1/runs/{run}/actions/waive POST", "/api/v2/runs/{run} GET", "audit: .cursor"]
+        ["/api/signalbox/v1/runs/{run}/actions/withdraw POST", "/api/v2/runs/{run} GET", "audit: .cursor"]
     {
         assert!(shows(text, line), "{line}");
     }
@@ -193,9 +193,20 @@ async fn json_fields_are_stable() {
 #[tokio::test]
 async fn api_operations_are_stable() {
     let (_, document) = Setup::new().start().api("owner", "GET", "openapi.json", Value::Null).await;
-    let paths = document["paths"].as_object().unwrap().iter();
-    let found = paths.flat_map(|(path, methods)| {
-        methods.as_object().unwrap().keys().map(move |method| format!("{path} {}", method.to_uppercase()))
-    });
-    assert_stable("api.txt", include_str!("../interface/api.txt"), &found.collect(), is_in_manual);
+    let routes = manual(&Path::new(ROOT).join("docs/reference/api.md"));
+    let mut found = BTreeSet::new();
+    for (path, methods) in document["paths"].as_object().unwrap() {
+        for (method, operation) in methods.as_object().unwrap() {
+            if operation["x-internal"] == true {
+                let name = path.rsplit('/').next().unwrap();
+                assert!(
+                    !routes.contains(&format!("/{name}`")),
+                    "{path} is internal, so keep it out of the manual"
+                );
+            } else {
+                found.insert(format!("{path} {}", method.to_uppercase()));
+            }
+        }
+    }
+    assert_stable("api.txt", include_str!("../interface/api.txt"), &found, is_in_manual);
 }

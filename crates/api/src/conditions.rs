@@ -3,11 +3,15 @@
 use std::collections::HashMap;
 
 use engine::PublicSettings;
+use lifecycle::branch;
 use lifecycle::id::WorkspaceId;
+use lifecycle::status::Status;
 use store::Workspace;
-use wire::{Interruption, WorkspaceConditions, WorkspaceStatus};
+use wire::{
+    AutoApplyPause, BranchStatus, Interruption, WorkspaceConditions, WorkspaceNotice, WorkspaceStatus,
+};
 
-use crate::extensions::{auto_apply_pauses, branches, interruptions, workspace_notices, workspace_status};
+use crate::extensions::{interruptions, workspace_status};
 use crate::jsonapi::Result;
 use crate::reader::Reader;
 
@@ -48,13 +52,45 @@ impl Reader {
             });
             let has_conflict = workspace.hold_reason().is_some() || workspace.orphaned.is_some();
             let conditions = WorkspaceConditions {
-                conflict: has_conflict.then(|| workspace_notices::notice(workspace)),
+                conflict: has_conflict.then(|| notice(workspace)),
                 interruption,
-                pause: auto_apply_pauses::of(workspace, status, settings),
-                branch: branches.remove(&workspace.id).map(branches::shown),
+                pause: pause(workspace, status, settings),
+                branch: branches.remove(&workspace.id).map(branch_status),
             };
             (workspace.id, (workspace_status::shown(workspace.id, status), conditions))
         });
         Ok(described.collect())
     }
+}
+
+fn notice(workspace: &Workspace) -> WorkspaceNotice {
+    WorkspaceNotice {
+        id: workspace.id.to_string(),
+        name: workspace.name.clone(),
+        held: workspace.hold_reason().is_some(),
+        resource_count: workspace.orphaned.and_then(store::Resources::count),
+        message: workspace.notice().unwrap_or_default(),
+    }
+}
+
+/// The newest flag of a workspace that would otherwise auto-apply.
+fn pause(
+    workspace: &Workspace,
+    status: &Status,
+    settings: &HashMap<WorkspaceId, PublicSettings>,
+) -> Option<AutoApplyPause> {
+    let settings = settings.get(&workspace.id)?;
+    let auto_applies = settings.auto_apply || settings.auto_apply_run_trigger || settings.auto_apply_reviewed;
+    status.flags().next().filter(|_| auto_applies).map(|flag| AutoApplyPause {
+        workspace: workspace.id.to_string(),
+        by: flag.by.clone(),
+        at: flag.at,
+        run: flag.run.map(|run| run.to_string()),
+        message: flag.to_string(),
+    })
+}
+
+pub(crate) fn branch_status(found: watcher::BranchStatus) -> BranchStatus {
+    let behind = if let branch::Status::Behind(commit) = found.status { Some(commit) } else { None };
+    BranchStatus { workspace: found.workspace.to_string(), behind, applied: found.applied }
 }

@@ -59,6 +59,9 @@ fn operation_object(operation: &Operation, schemas: &mut SchemaGenerator) -> Val
     if let Some(body) = &operation.body {
         described["requestBody"] = request_body(body, schemas);
     }
+    if operation.is_internal {
+        described["x-internal"] = true.into();
+    }
     described
 }
 

@@ -1,6 +1,6 @@
 //! The daemon's config file.
 
-use wire::{ConfigDiffRequest, ConfigPreview, ConfigStatus, DiscoveryStatus, WorkspaceNotice};
+use wire::{ConfigDiffRequest, ConfigPreview, ConfigStatus, DiscoveryStatus};
 
 use crate::{Client, ClientError};
 
@@ -27,20 +27,5 @@ impl Client {
     /// [`ClientError::NotFound`] unless the caller is an owner.
     pub async fn config_preview(&self, request: &ConfigDiffRequest) -> Result<ConfigPreview, ClientError> {
         self.post_with_long_timeout(self.extension_url(["config", "diff"]), request).await
-    }
-
-    /// The visible workspaces that are blocked, or were removed and still have resources.
-    pub async fn workspace_notices(&self) -> Result<Vec<WorkspaceNotice>, ClientError> {
-        self.of_workspaces("workspace-notices").await
-    }
-
-    /// The pauses of auto-apply in the visible workspaces.
-    pub async fn auto_apply_pauses(&self) -> Result<Vec<wire::AutoApplyPause>, ClientError> {
-        self.of_workspaces("auto-apply-pauses").await
-    }
-
-    async fn of_workspaces<T: serde::de::DeserializeOwned>(&self, list: &str) -> Result<Vec<T>, ClientError> {
-        let url = self.extension_url(["organizations", self.organization().await?, list]);
-        self.get_json(url, &[]).await
     }
 }

@@ -243,7 +243,7 @@ pub struct WaitReason {
     pub remedy: String,
     /// Who can end the wait: `daemon`, `user` or `operator`.
     pub cleared_by: String,
-    /// The run's `next-step`. Only its first reason has it.
+    /// The run's `signalbox.next-step`. Only its first reason has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_step: Option<Box<NextStep>>,
 }

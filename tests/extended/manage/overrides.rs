@@ -87,9 +87,7 @@ async fn routes_for_one_obstacle_override_it() {
     let comment = json!({ "comment": "why" });
     let freeze = json!({ "override-freeze": "why" });
     for (scene, route, body) in [
-        ("upstream-failed", "../signalbox/v1/runs/RUN/actions/release", &comment),
         ("earlier-run-needs-user", "runs/RUN/actions/force-execute", &comment),
-        ("plan-failed-in-pull-request", "../signalbox/v1/runs/RUN/actions/waive", &comment),
         ("frozen", "../signalbox/v1/runs/RUN/actions/confirm", &freeze),
     ] {
         let obstacle = Box::pin(Obstacle::of(scene)).await;

@@ -6,10 +6,13 @@ use lifecycle::access::Action;
 use store::Workspace;
 use wire::WorkspaceDrift;
 
-use super::{branches, one_workspace};
+use crate::conditions::branch_status;
 use crate::document::assessment;
-use crate::jsonapi::Result;
+use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::{AuthorizedRequest, InOrganization, Plain};
+
+pub(super) const PARAMETERS: [Parameter; 1] =
+    [Parameter::new("workspace", "The ID of the only workspace to list.")];
 
 /// By the workspace's name.
 pub(super) async fn list(
@@ -18,7 +21,9 @@ pub(super) async fn list(
 ) -> Result<Plain<Vec<WorkspaceDrift>>> {
     let InOrganization { reader, id, .. } = &on;
     let watcher = reader.api.watcher();
-    let ignored = watcher.ignored_drift(one_workspace::of(&request)?).await?;
+    let only = request.query.get("workspace").map(str::parse).transpose();
+    let only = only.map_err(|_| ApiError::bad_parameter("workspace", "not the ID of a workspace"))?;
+    let ignored = watcher.ignored_drift(only).await?;
     let mut workspaces = reader.visible_of(ignored.keys().copied()).await?;
     workspaces.retain(|_, workspace| workspace.organization == *id);
     let ids = Vec::from_iter(workspaces.keys().copied());
@@ -39,7 +44,7 @@ pub(super) async fn list(
             ignore: ignored[&workspace.id].clone(),
             is_checking: pending.contains(&workspace.id),
             open_run: open_runs.get(&workspace.id).map(ToString::to_string),
-            branch: branches.remove(&workspace.id).map(branches::shown),
+            branch: branches.remove(&workspace.id).map(branch_status),
             can_queue: reader.user.access(&workspace).allows(Action::QueueRun),
             workspace: workspace.name,
         }

@@ -5,8 +5,6 @@ mod agent;
 mod agent_pools;
 mod applies;
 mod audit_log;
-pub(crate) mod auto_apply_pauses;
-pub(crate) mod branches;
 mod changes;
 mod config_file;
 mod connections;
@@ -22,7 +20,6 @@ pub(crate) mod interruptions;
 mod limits;
 mod log;
 mod modules;
-mod one_workspace;
 mod origin;
 mod overrides;
 mod overview;
@@ -45,7 +42,6 @@ mod vcs;
 mod working_tree;
 mod workspace_access;
 mod workspace_counts;
-pub(crate) mod workspace_notices;
 pub(crate) mod workspace_status;
 
 use lifecycle::OrganizationPermissionSet;
@@ -116,25 +112,12 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/organizations/{organization}/overview", Visible)
             .summary("Lists what waits for the caller, what is running and queued, and what is broken, grouped by change.")
             .parameters(&overview::PARAMETERS)
-            .to(overview::show),
+            .to(overview::show)
+            .internal(),
         get("/api/signalbox/v1/organizations/{organization}/workspace-counts", Visible)
             .summary("Counts the workspaces by the status of their runs.")
-            .to(workspace_counts::show),
-        get("/api/signalbox/v1/organizations/{organization}/workspace-notices", Visible)
-            .summary("Lists workspaces that a config conflict blocks, or that were removed with resources.")
-            .to(workspace_notices::list),
-        get("/api/signalbox/v1/organizations/{organization}/workspace-statuses", Visible)
-            .summary("Lists whether each workspace is up to date, or why not.")
-            .parameters(&workspace_status::PARAMETERS)
-            .to(workspace_status::list),
-        get("/api/signalbox/v1/organizations/{organization}/auto-apply-pauses", Visible)
-            .summary("Lists the workspaces in which a flag pauses auto-apply.")
-            .parameters(&one_workspace::PARAMETERS)
-            .to(auto_apply_pauses::list),
-        get("/api/signalbox/v1/organizations/{organization}/branch-statuses", Visible)
-            .summary("Lists whether each workspace that watches a repository has applied its branch.")
-            .parameters(&one_workspace::PARAMETERS)
-            .to(branches::list),
+            .to(workspace_counts::show)
+            .internal(),
         get("/api/signalbox/v1/organizations/{organization}/search", Visible)
             .summary("Searches workspaces by resource address, provider, module or engine version.")
             .parameters(&search::PARAMETERS)
@@ -173,19 +156,17 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/workspaces/{workspace}/permitted-users", Action::Read)
             .summary("Lists the users who may start, confirm and stop runs, or release the lock.")
             .to(governance::permitted_users),
-        get("/api/signalbox/v1/runs/{run}/next-step", Action::Read)
-            .summary("Says in one sentence what happens next to a run, and what the caller can do about it.")
-            .to(run_view::next_step),
         get("/api/signalbox/v1/runs/{run}/view", Action::Read)
             .summary("Reads a run with its checks, tasks, timeline, approvals, overrides, origin and remedies.")
             .includes(&RUN_INCLUDES)
-            .to(run_view::show),
+            .to(run_view::show)
+            .internal(),
         get("/api/signalbox/v1/organizations/{organization}/connections", Visible)
             .summary("Lists the VCS connections that the caller may give a workspace.")
             .to(connections::list),
         get("/api/signalbox/v1/organizations/{organization}/drift", Visible)
             .summary("Lists the last drift check of each workspace that has drift detection.")
-            .parameters(&one_workspace::PARAMETERS)
+            .parameters(&drift::PARAMETERS)
             .to(drift::list),
         get("/api/signalbox/v1/runs/{run}/origin", Action::Read)
             .summary("Reads a run's cause, commit, authors, approvers and engine.")
@@ -335,7 +316,8 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/audit-log/sentences", OrganizationPermissionSet::AUDIT)
             .summary("Searches the audit log, and words up to 100 entries as sentences, newest first.")
             .parameters(&audit_log::search::PARAMETERS)
-            .to(audit_log::search::list),
+            .to(audit_log::search::list)
+            .internal(),
     ];
     all.into_iter()
         .chain(changes::operations())

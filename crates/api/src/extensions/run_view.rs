@@ -1,6 +1,5 @@
 //! Everything about one run, from one read of it and of what it waits for.
 
-use lifecycle::next_step::NextStep;
 use store::{Predecessor, Run};
 use wire::{Moment, RunDetails, RunView, Succession, Successor, UnappliedCommits};
 
@@ -14,10 +13,6 @@ use crate::routes::{policy_checks, runs};
 
 /// How many later runs are searched for a successor.
 const MAX_SEARCHED: u32 = 200;
-
-pub(super) async fn next_step(on: OnRun, _: AuthorizedRequest) -> Result<Plain<NextStep>> {
-    Ok(Plain(on.reader.examine_one(&on.run, &on.workspace).await?.step))
-}
 
 pub(super) async fn show(on: OnRun, request: AuthorizedRequest) -> Result<Plain<RunView>> {
     let OnRun { reader, run, workspace, .. } = &on;

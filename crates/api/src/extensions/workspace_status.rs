@@ -6,8 +6,8 @@ use lifecycle::status::{self, Finding, Status};
 use store::Visibility;
 use wire::{WorkspaceFlag, WorkspaceStatus};
 
-use crate::jsonapi::{ApiError, Parameter, Result};
-use crate::operation::{AuthorizedRequest, InOrganization, OnWorkspace, Plain};
+use crate::jsonapi::Result;
+use crate::operation::{AuthorizedRequest, OnWorkspace, Plain};
 
 pub(super) async fn show(
     OnWorkspace { reader, workspace, .. }: OnWorkspace,
@@ -16,20 +16,6 @@ pub(super) async fn show(
     let found = reader.api.watcher().statuses(&Visibility::Workspaces(vec![workspace.id])).await?.pop();
     let status = found.map_or_else(|| status::of(status::Facts::default()), |(_, status)| status);
     Ok(Plain(shown(workspace.id, &status)))
-}
-
-pub(super) const PARAMETERS: [Parameter; 1] =
-    [Parameter::new("workspaces", "The IDs of the only workspaces to list, separated by commas.")];
-
-pub(super) async fn list(
-    on: InOrganization,
-    request: AuthorizedRequest,
-) -> Result<Plain<Vec<WorkspaceStatus>>> {
-    let only =
-        request.query.list("workspaces").map(|ids| ids.into_iter().map(str::parse).collect()).transpose();
-    let only = only.map_err(|_| ApiError::bad_parameter("workspaces", "not the IDs of workspaces"))?;
-    let all = on.reader.statuses_of(on.id, only).await?;
-    Ok(Plain(all.iter().map(|(workspace, status)| shown(workspace.id, status)).collect()))
 }
 
 pub(crate) fn shown(workspace: WorkspaceId, status: &Status) -> WorkspaceStatus {

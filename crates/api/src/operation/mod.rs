@@ -81,6 +81,8 @@ pub struct Operation {
     pub refuses: bool,
     /// Whether requests are recorded in the audit log.
     pub audit: Audit,
+    /// Whether it only fills a page of Signalbox, and so stays out of the manual.
+    pub is_internal: bool,
     route: MethodRouter<ApiState>,
 }
 
@@ -92,6 +94,11 @@ impl Operation {
 
     pub(crate) fn with_group(self, group: &'static str) -> Self {
         Self { group, ..self }
+    }
+
+    /// Marks an operation that only fills a page of Signalbox. Any release may change it.
+    pub(crate) fn internal(self) -> Self {
+        Self { is_internal: true, ..self }
     }
 }
 
@@ -248,6 +255,7 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
             error_statuses: refusals,
             refuses: self.refuses,
             audit: self.audit,
+            is_internal: false,
             route: rules.route(filter, serve),
         }
     }

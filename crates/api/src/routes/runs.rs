@@ -49,14 +49,6 @@ pub(super) fn operations() -> Vec<Operation> {
             .summary("Moves a pending run to the front. The runs ahead of it are discarded or canceled.")
             .conflicts()
             .to(force_execute),
-        post("/api/signalbox/v1/runs/{run}/actions/release", Action::Apply)
-            .summary("Lets a pending run start without waiting for other workspaces.")
-            .conflicts()
-            .to(release),
-        post("/api/signalbox/v1/runs/{run}/actions/waive", Action::Apply)
-            .summary("Lets a pull request be merged although this plan failed.")
-            .conflicts()
-            .to(waive),
         get("/api/signalbox/v1/runs/{run}/commits", Action::Read)
             .summary("Lists the commits that change the run's workspace, since its last successful run.")
             .conflicts()
@@ -127,16 +119,6 @@ async fn confirm(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accep
 
 async fn force_execute(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accepted> {
     on.reader.api.engine().force_execute(on.reader.user.principal(), on.run.id, request.body.comment).await?;
-    Ok(Accepted)
-}
-
-async fn release(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accepted> {
-    on.reader.api.engine().release_run(on.reader.user.principal(), on.run.id, request.body.comment).await?;
-    Ok(Accepted)
-}
-
-async fn waive(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accepted> {
-    on.reader.api.engine().waive_failure(on.reader.user.principal(), on.run.id, request.body.comment).await?;
     Ok(Accepted)
 }
 

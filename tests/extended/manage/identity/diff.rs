@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{block, config_with, listed, populate, renamed, start};
+use super::{block, config_with, in_conflict, listed, populate, renamed, start};
 use crate::manage::{each, ok, piped};
 use crate::support::World;
 
@@ -32,7 +32,7 @@ async fn diff_previews_workspace_changes_without_applying() {
         );
     }
     assert_eq!(listed(&world), json!(["a", "api", "b", "c"]));
-    assert_eq!(world.client("owner").workspace_notices().await.unwrap(), []);
+    assert!(in_conflict(&world, "owner").await.is_empty());
 }
 
 #[tokio::test]

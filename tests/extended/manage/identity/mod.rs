@@ -5,6 +5,7 @@ mod diff;
 mod removal;
 mod renames;
 
+use client::WorkspaceFilter;
 use serde_json::{Value, json};
 
 use super::{each, json_of, ok};
@@ -87,11 +88,14 @@ fn assert_held(world: &World, name: &str, cause: &str) {
     assert!(shown["held"] == true && shown["notice"].as_str().unwrap().contains(cause), "{shown}");
 }
 
+/// The names of the workspaces that the user sees to be held, or to have orphaned resources.
+async fn in_conflict(world: &World, user: &str) -> Vec<String> {
+    let filter = WorkspaceFilter { with_labels: true, ..WorkspaceFilter::default() };
+    let listed = world.client(user).workspaces(&filter, 1, 100).await.unwrap().items;
+    listed.into_iter().filter_map(|workspace| Some(workspace.conditions.conflict?.name)).collect()
+}
+
 /// Waits until no workspace is held or has orphaned resources.
 async fn settled(world: &World) {
-    let client = world.client("owner");
-    wait_for("no notice is left", async || {
-        client.workspace_notices().await.unwrap().is_empty().then_some(())
-    })
-    .await;
+    wait_for("no notice is left", async || in_conflict(world, "owner").await.is_empty().then_some(())).await;
 }

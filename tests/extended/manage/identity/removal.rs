@@ -9,6 +9,7 @@ use crate::page::Visitor;
 use crate::support::{World, terraform};
 
 async fn destroy(world: &World) {
+    assert!(super::in_conflict(world, "owner").await.contains(&"app".to_owned()));
     let run = world.queue_as("owner", "app", NewRun { is_destroy: true, ..NewRun::default() }).await;
     world.reaches(&run, "Needs Confirmation").await;
     let (status, _, error) = piped(world, "operator", &format!("run confirm {}", run.id), "");

@@ -4,7 +4,8 @@ use client::{NewRun, RunAction};
 use serde_json::json;
 
 use super::{
-    assert_held, back_up_and_restore, block, id, listed, populate, reload, renamed, restart, settled, start,
+    assert_held, back_up_and_restore, block, id, in_conflict, listed, populate, reload, renamed, restart,
+    settled, start,
 };
 use crate::manage::{ok, piped};
 use crate::page::Visitor;
@@ -54,7 +55,8 @@ async fn rename_onto_populated_workspace_blocks_runs() {
     for run in [&waiting, &plan] {
         assert!(world.run(run).await.waits_for().unwrap().contains(cause));
     }
-    assert_eq!(world.client("stranger").workspace_notices().await.unwrap(), []);
+    assert!(in_conflict(&world, "owner").await.contains(&"new".to_owned()));
+    assert!(in_conflict(&world, "stranger").await.is_empty());
 
     reload(&world, &[block("new", "two", "")]).await;
     world.ends(&plan).await;

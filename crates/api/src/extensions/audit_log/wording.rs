@@ -66,6 +66,7 @@ const ACTIONS: &[(&str, AuditTopic, &str)] = &[
         "overrode {code:codes|or:the failed policies}[ ({words:overridden})] for {run}[ in {ws}][: {quote:reason}]",
     ),
     ("POST runs/actions/force-execute", Overrides, "moved {run} ahead of the queue[ in {ws}]"),
+    // Only stored entries have these two routes.
     (
         "POST runs/actions/release",
         Overrides,
@@ -408,6 +409,17 @@ mod tests {
         });
 
         insta::assert_snapshot!(String::from_iter(lines));
+    }
+
+    #[test]
+    fn stored_entries_of_removed_routes_have_words() {
+        for (action, words) in
+            [("release", "go ahead of the workspaces"), ("waive", "waived the failed plan")]
+        {
+            let (topic, template) =
+                of(&format!("POST /api/signalbox/v1/runs/{{run}}/actions/{action}")).unwrap();
+            assert!(topic == Overrides && template.contains(words), "{template}");
+        }
     }
 
     /// For each variable of a path, what a template must have.

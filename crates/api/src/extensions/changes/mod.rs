@@ -45,7 +45,8 @@ pub(super) fn operations() -> Vec<Operation> {
             .to(decide::retry),
         get("/api/signalbox/v1/organizations/{organization}/changes/{change}/remedies", Visible)
             .summary("Says whether the caller can retry, cancel or undo runs of a change.")
-            .to(undo::remedies),
+            .to(undo::remedies)
+            .internal(),
         get("/api/signalbox/v1/organizations/{organization}/changes/{change}/undo", Visible)
             .summary("Says what an undo of the change would do in each workspace.")
             .conflicts()

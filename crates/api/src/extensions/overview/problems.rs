@@ -3,13 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 
+use lifecycle::access::Action;
 use lifecycle::flag::Flag;
 use lifecycle::id::OrganizationId;
 use lifecycle::status::{Finding, Status, Summary};
 use store::Workspace;
 use wire::{DriftStatus, OverviewItem, Turn};
 
-use super::super::{interruptions, workspace_notices};
+use super::super::interruptions;
 use super::items::MAX_NAMED;
 use crate::document::assessment;
 use crate::jsonapi::Result;
@@ -58,14 +59,19 @@ pub(super) async fn interruptions(
 
 /// The workspaces that have a conflict in the config file, or were removed from it and still have resources.
 pub(super) async fn orphans(reader: &Reader, organization: OrganizationId) -> Result<Vec<OverviewItem>> {
-    let item = |notice: wire::WorkspaceNotice| {
-        let title = match notice.held {
-            true => "The config file has a conflict",
-            false => "A removed workspace still has resources",
+    let mut items = Vec::new();
+    for workspace in reader.api.store().held_or_orphaned().await? {
+        if workspace.organization != organization || !reader.user.access(&workspace).allows(Action::Read) {
+            continue;
+        }
+        let title = match workspace.hold_reason() {
+            Some(_) => "The config file has a conflict",
+            None => "A removed workspace still has resources",
         };
-        problem(Summary::Blocked.label(), title.to_owned(), notice.message, &notice.name)
-    };
-    Ok(workspace_notices::visible(reader, organization).await?.into_iter().map(item).collect())
+        let notice = workspace.notice().unwrap_or_default();
+        items.push(problem(Summary::Blocked.label(), title.to_owned(), notice, &workspace.name));
+    }
+    Ok(items)
 }
 
 fn naming(mut item: OverviewItem, workspaces: &[&Workspace]) -> OverviewItem {
