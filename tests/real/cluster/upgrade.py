@@ -95,13 +95,9 @@ def test_rolling_upgrade_while_an_older_agent_applies(cluster, scratch):
     cluster.leader()
     assert cluster.sql("SELECT count(*) FROM upgrades_due") == "0"
 
-    # The refused agent lets its apply end, and the upgraded one reports it.
-    machine = cluster.machines[0]
-    (scratch / "go").touch()
-    assert machine.process.wait(TIMEOUT_SECONDS) == 2
-    use_new(machine)
-    machine.start("agent-1")
+    # The agent protocol has not changed, so the older agent reports its apply, and applies the waiting plan.
     finish_runs(cluster, scratch, *started)
+    assert cluster.machines[0].process.poll() is None
 
 
 def test_confirmed_plan_waits_for_its_freeze_and_is_applied_once(daemon, scratch, tmp_path):
