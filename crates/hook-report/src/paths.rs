@@ -39,7 +39,7 @@ impl Checkout<'_> {
         let in_root =
             self.roots.iter().find_map(|root| bare.strip_prefix(root.trim_matches('/'))?.strip_prefix('/'));
         let found = match in_root {
-            Some(inside) => joined("", inside).filter(|path| (self.is_file)(path)),
+            Some(inside) => text::path::resolve("", inside).filter(|path| (self.is_file)(path)),
             None => self.search(bare),
         };
         match found {
@@ -56,7 +56,7 @@ impl Checkout<'_> {
         std::iter::successors(Some(self.directory.as_str()), |directory| {
             Some(&directory[..above(directory)?])
         })
-        .filter_map(|directory| joined(directory, path))
+        .filter_map(|directory| text::path::resolve(directory, path))
         .find(|path| (self.is_file)(path))
     }
 }
@@ -64,17 +64,4 @@ impl Checkout<'_> {
 fn path_of(uri: &str) -> String {
     let path = ["file://localhost", "file://", "file:"].iter().find_map(|scheme| uri.strip_prefix(scheme));
     percent_decode_str(path.unwrap_or(uri)).decode_utf8_lossy().into_owned()
-}
-
-/// Resolves `.` and `..`. `None` if the path leaves the root.
-fn joined(directory: &str, path: &str) -> Option<String> {
-    let mut parts = Vec::new();
-    for part in directory.split('/').chain(path.split('/')) {
-        match part {
-            "" | "." => {}
-            ".." => _ = parts.pop()?,
-            name => parts.push(name),
-        }
-    }
-    Some(parts.join("/"))
 }

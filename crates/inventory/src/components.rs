@@ -156,15 +156,7 @@ fn local_path(root: &str, key: &str, sources: &BTreeMap<&str, &str>) -> Option<S
     let callers = key.match_indices('.').map(|(end, _)| &key[..end]).chain([key]);
     let is_local = |source: &&str| source.starts_with("./") || source.starts_with("../");
     let steps = callers.map(|key| sources.get(key).copied().filter(is_local)).collect::<Option<Vec<_>>>()?;
-    let mut parts = Vec::new();
-    for part in [root].into_iter().chain(steps).flat_map(|path| path.split('/')) {
-        match part {
-            "" | "." => {}
-            ".." => drop(parts.pop()?),
-            name => parts.push(name),
-        }
-    }
-    Some(parts.join("/"))
+    text::path::resolve(root, &steps.join("/"))
 }
 
 /// Drops a URL's user and password, and every parameter but `ref`, because those can hold credentials.

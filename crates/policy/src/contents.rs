@@ -16,7 +16,7 @@ pub struct SetContents {
 impl SetContents {
     /// The set in the subdirectory `policies_path`, before its manifest is read.
     pub fn new(policies_path: &str) -> Self {
-        let prefix = resolve("", policies_path).filter(|path| !path.is_empty());
+        let prefix = text::path::resolve("", policies_path).filter(|path| !path.is_empty());
         Self { prefix: prefix.map(|path| path + "/").unwrap_or_default(), named: BTreeSet::new() }
     }
 
@@ -27,7 +27,7 @@ impl SetContents {
 
     /// Adds the files that a manifest names. Every quoted text counts as a path, so the manifest need not be valid.
     pub fn add_manifest(&mut self, text: &str) {
-        self.named.extend(text.split('"').filter_map(|quoted| resolve(&self.prefix, quoted)));
+        self.named.extend(text.split('"').filter_map(|quoted| text::path::resolve(&self.prefix, quoted)));
     }
 
     /// The paths that the manifest may name. Most of them are no files.
@@ -47,19 +47,6 @@ impl SetContents {
         };
         self.named.contains(path) || path.strip_prefix(&self.prefix).is_some_and(is_loaded)
     }
-}
-
-/// Joins a relative path to a directory. `None` if it leaves the root.
-fn resolve(directory: &str, path: &str) -> Option<String> {
-    let mut parts = Vec::new();
-    for part in directory.split('/').chain(path.split('/')) {
-        match part {
-            "" | "." => {}
-            ".." => drop(parts.pop()?),
-            name => parts.push(name),
-        }
-    }
-    Some(parts.join("/"))
 }
 
 #[cfg(test)]
@@ -83,6 +70,6 @@ mod tests {
         {
             assert!(!set.has(path), "{path}");
         }
-        assert_eq!(resolve("prod/", "../../etc/passwd"), None);
+        assert_eq!(text::path::resolve("prod/", "../../etc/passwd"), None);
     }
 }

@@ -22,6 +22,14 @@ pub fn some_listed(names: &[String], most: usize, last: &str) -> String {
     listed(&Vec::from_iter(shown), last)
 }
 
+/// The first `most` characters, and an ellipsis if there are more.
+pub fn shortened(text: &str, most: usize) -> String {
+    match text.char_indices().nth(most) {
+        Some((end, _)) => format!("{}…", text[..end].trim_end()),
+        None => text.to_owned(),
+    }
+}
+
 /// Turns a clause into a sentence, with a capital and a full stop.
 pub fn sentence(clause: &str) -> String {
     let mut rest = clause.chars();

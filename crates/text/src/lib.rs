@@ -8,13 +8,14 @@ mod amount;
 mod cause;
 mod escape;
 mod nearest;
+pub mod path;
 pub mod terminal;
 pub mod time;
 pub mod url;
 mod wildcard;
 pub mod word;
 
-pub use amount::{bytes, count, listed, sentence, some_listed};
+pub use amount::{bytes, count, listed, sentence, shortened, some_listed};
 pub use cause::{innermost, panic_message};
 pub use escape::{escaped, is_control_or_bidi, shell_word, without_colours};
 pub use nearest::nearest;
