@@ -1,4 +1,6 @@
-//! Reads Terraform's errors, which it prints after its last operation.
+//! Reads Terraform's errors, which it prints after its last operation, as their lines arrive.
+
+use diagnostics::{Place, Severity};
 
 /// The maximum number of characters of a summary.
 const MAX_SUMMARY: usize = 300;
@@ -24,21 +26,21 @@ pub(crate) struct Diagnostic {
 impl Diagnostic {
     /// Starts an error, if this is its first line.
     pub(crate) fn start(line: &str) -> Option<Self> {
-        let text = line.strip_prefix("Error: ")?.trim();
-        let mut summary: String = text.chars().take(MAX_SUMMARY).collect();
-        if summary.len() < text.len() {
-            summary.push('…');
-        }
+        let (Severity::Error, text) = diagnostics::heading(line)? else { return None };
+        let summary = text::shortened(text, MAX_SUMMARY);
         Some(Self { summary, address: None, text: text.to_owned(), has_detail: false })
     }
 
     /// Reads a further line, without its frame.
     pub(crate) fn push(&mut self, line: &str) {
-        if !self.has_detail {
-            // A summary can span lines. The address precedes the source location, and a command's output follows it.
-            let address = line.strip_prefix("  with ").and_then(|rest| rest.strip_suffix(','));
-            self.address = address.map(str::to_owned);
-            self.has_detail = address.is_some() || line.starts_with("  on ");
+        // A summary can span lines, and a command's output follows the place.
+        if !self.has_detail
+            && let Some(place) = Place::parse(line)
+        {
+            self.has_detail = true;
+            if let Place::Address(address) = place {
+                self.address = Some(address.to_owned());
+            }
         }
         if self.text.len() < MAX_TEXT {
             self.text.extend(line.split_whitespace().flat_map(|word| [" ", word]));

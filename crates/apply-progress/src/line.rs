@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use diagnostics::mark::{self, Mark};
+
 use crate::report::Operation;
 
 /// The words with which each operation starts, continues and completes.
@@ -83,18 +85,21 @@ impl<'a> ProgressLine<'a> {
 
 impl Milestone {
     pub(crate) fn parse(line: &str) -> Option<Self> {
-        let table = [
-            ("signalbox: running before_apply hook ", Self::BeforeStart { is_last: false }),
-            ("signalbox: before_apply hook ", Self::BeforeStart { is_last: true }),
-            ("signalbox: terraform apply was not started", Self::BeforeStart { is_last: true }),
-            ("Terraform was not started.", Self::BeforeStart { is_last: true }),
+        let of_executor = ["before_apply hook", "terraform apply", "after_apply hook"];
+        match of_executor.map(|step| mark::about(step, line)) {
+            [Some(mark), ..] => return Some(Self::BeforeStart { is_last: mark != Mark::Running }),
+            [_, Some(Mark::NotStarted), _] => return Some(Self::BeforeStart { is_last: true }),
+            [_, Some(Mark::Failed), _] => return Some(Self::Exited),
+            [.., Some(Mark::Running)] => return Some(Self::AfterSuccess),
+            _ => {}
+        }
+        let of_others = [
+            (mark::NEVER_LAUNCHED, Self::BeforeStart { is_last: true }),
             ("Interrupt received.", Self::Interrupted),
             ("Apply complete! Resources: ", Self::Summary),
             ("Destroy complete! Resources: ", Self::Summary),
-            ("signalbox: terraform apply ", Self::Exited),
-            ("signalbox: running after_apply hook ", Self::AfterSuccess),
         ];
-        table.into_iter().find(|(start, _)| line.starts_with(start)).map(|(_, milestone)| milestone)
+        of_others.into_iter().find(|(start, _)| line.starts_with(start)).map(|(_, milestone)| milestone)
     }
 }
 

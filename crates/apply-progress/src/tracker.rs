@@ -174,8 +174,8 @@ impl Tracker {
         if raw.starts_with(ERROR_FRAME) {
             self.expect_colors();
         }
-        match (self.is_colored, line.strip_prefix('│')) {
-            (true, Some(framed)) => self.error_line(framed.strip_prefix(' ').unwrap_or(framed)),
+        match (self.is_colored, diagnostics::unframed(&line)) {
+            (true, Some(framed)) => self.error_line(framed),
             (true, None) => self.end_error(),
             (false, _) => self.error_line(&line),
         }
@@ -277,7 +277,7 @@ impl Tracker {
         if let Some(error) = Diagnostic::start(line).filter(|_| !is_quoted) {
             self.end_error();
             (self.seen.has_errors, self.seen.error) = (true, Some(error));
-        } else if !self.is_colored && line.starts_with("Warning: ") {
+        } else if !self.is_colored && diagnostics::heading(line).is_some() {
             self.end_error();
         } else if let Some(error) = &mut self.seen.error {
             error.push(line);

@@ -24,17 +24,11 @@ const UNKNOWN_TYPE: [&str; 6] = [
 
 /// Whether a failed command's standard error says that a schema was missing. The stub had all but the `omitted` types.
 pub(crate) fn lacked_schema(errors: &[u8], omitted: &Types) -> bool {
-    let text = text::without_colours(&String::from_utf8_lossy(errors));
-    // Without colours, diagnostics have no frames.
-    let separator = if text.contains('╷') { "╷\n" } else { "\nError: " };
-    text.split(separator).any(|diagnostic| {
-        let lines = Vec::from_iter(diagnostic.lines().map(|line| line.trim_start_matches('│').trim()));
-        let mut paragraphs = lines.split(|line| line.is_empty()).filter(|lines| !lines.is_empty());
-        let summary = paragraphs.next().unwrap_or_default().join(" ");
-        let summary = summary.strip_prefix("Error: ").unwrap_or(&summary);
+    diagnostics::errors(&String::from_utf8_lossy(errors)).iter().any(|error| {
+        let summary = error.summary.as_str();
         summary == NOT_LOADED
             // Even for a misspelled type, the engine needs the others for its "Did you mean".
-            || INVALID_TYPE.contains(&summary) && !named(diagnostic).is_empty()
+            || INVALID_TYPE.contains(&summary) && !named(&error.detail.join("\n")).is_empty()
             || UNKNOWN_TYPE.iter().any(|start| summary.starts_with(start)) && !named(summary).is_disjoint(omitted)
     })
 }

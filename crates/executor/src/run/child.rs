@@ -38,19 +38,15 @@ type Version = (u64, i64, i64);
 pub(crate) fn start(spec: &Spec, claim: &Claim, log: &Log, step: &Step) -> Result<Started, String> {
     let step = &wrapped(spec, step.clone());
     let working_dir = step.working_dir.as_deref().unwrap_or(&spec.working_dir);
+    let cannot = |why: String| diagnostics::mark::failed(&step.name, &format!("cannot start: {why}"));
     if !working_dir.is_dir() {
-        return Err(format!(
-            "{} cannot start: its directory {} does not exist",
-            step.name,
-            working_dir.display()
-        ));
+        return Err(cannot(format!("its directory {} does not exist", working_dir.display())));
     }
     for required in &step.require {
         if let Some(why) = salvage::mismatch(&spec.resolve(&required.path), &required.sha256) {
-            return Err(format!("{} was not started: {why}", step.name));
+            return Err(diagnostics::mark::not_started(&step.name, &why));
         }
     }
-    let cannot = |why: String| format!("{} cannot start: {why}", step.name);
     let program = program::resolve(spec, step).map_err(cannot)?;
     if spec.repeatable {
         clear(spec, step)

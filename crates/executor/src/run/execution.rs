@@ -8,6 +8,7 @@ use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use async_util::Backoff;
+use diagnostics::mark;
 use jiff::Timestamp;
 use rustix::fs::{FlockOperation, flock};
 use rustix::process::{Signal, kill_process, kill_process_group};
@@ -66,6 +67,8 @@ struct StepOutcome {
     failure: Option<Failure>,
 }
 
+const STOPPED: &str = "the execution was asked to stop";
+
 struct Failure {
     why: String,
     /// Whether a stop was requested before the step ended.
@@ -81,10 +84,7 @@ impl Execution {
         for step in self.spec.steps.clone() {
             self.handle_events_until(Instant::now());
             if outcome == Outcome::Succeeded && self.stop.stopping() && !step.optional {
-                self.log.write_message(&format!(
-                    "{} was not started: the execution was asked to stop",
-                    step.name
-                ));
+                self.log.write_message(&mark::not_started(&step.name, STOPPED));
                 outcome = Outcome::Interrupted;
             }
             let is_due = match (&step.on_failure, &outcome) {
@@ -164,7 +164,7 @@ impl Execution {
         self.state.step = Some(CurrentStep { name: step.name.clone(), child: None });
         self.record();
         if step.announce {
-            self.log.write_message(&format!("running {}", step.name));
+            self.log.write_message(&mark::running(&step.name));
         }
         let start = |preserved| Ok((preserved, child::start(&self.spec, &self.claim, &self.log, step)?));
         let (preserved, started) = match Preserved::record(&self.spec, step).and_then(start) {
@@ -216,7 +216,9 @@ impl Execution {
     fn wait_for_turn(&mut self, step: &Step) -> Result<Option<File>, String> {
         let Some(path) = &step.exclusive else { return Ok(None) };
         let path = self.spec.resolve(path);
-        let cannot = |what: &str, error: io::Error| format!("{} cannot {what} {path:?}: {error}", step.name);
+        let cannot = |what: &str, error: io::Error| {
+            mark::failed(&step.name, &format!("cannot {what} {path:?}: {error}"))
+        };
         let file = lock_file(&path).map_err(|error| cannot("open", error))?;
         let mut mentioned = false;
         loop {
@@ -226,7 +228,7 @@ impl Execution {
                 Err(error) => return Err(cannot("lock", error.into())),
             }
             if self.stop.stopping() {
-                return Err(format!("{} was not started: the execution was asked to stop", step.name));
+                return Err(mark::not_started(&step.name, STOPPED));
             }
             if !mentioned {
                 mentioned = true;
@@ -412,7 +414,7 @@ impl Execution {
         if let Some(error) = output.and_then(|output| output.sync_all().err()) {
             return Some(format!("the output of {} cannot be made durable: {error}", step.name));
         }
-        started.unwritten().map(|what| messages::with_limits(step, format!("{} {what}", step.name)))
+        started.unwritten().map(|what| messages::with_limits(step, mark::failed(&step.name, &what)))
     }
 }
 

@@ -57,7 +57,7 @@ impl Log {
     /// Writes a `signalbox:` message on its own line.
     pub(crate) fn write_message(&mut self, words: &str) {
         let break_before = if self.ends_within_a_line() { "\n" } else { "" };
-        self.write(&format!("{break_before}signalbox: {words}\n"));
+        self.write(&format!("{break_before}{}", diagnostics::mark::line(words)));
     }
 
     /// Returns a handle for a child's stdout or stderr.

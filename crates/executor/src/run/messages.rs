@@ -8,19 +8,17 @@ use crate::spec::Step;
 /// Returns the step's failure message, or `None` if it succeeded. For `peak_memory`, see
 /// [`StepResult::peak_memory_bytes`](crate::StepResult::peak_memory_bytes).
 pub(crate) fn failure(step: &Step, ended: &StepEnd, killed_here: bool, peak_memory: u64) -> Option<String> {
-    let name = &step.name;
+    let failed = |how: String| diagnostics::mark::failed(&step.name, &how);
     let why = match ended {
         StepEnd::Exited { code } if step.continue_on.contains(code) => return None,
-        StepEnd::Exited { code } => format!("{name} exited with {code}"),
-        StepEnd::Signaled { signal: 9 } if !killed_here => {
-            format!(
-                "{name} was killed by signal 9 (SIGKILL), perhaps by the kernel's out-of-memory killer: its largest \
+        StepEnd::Exited { code } => failed(format!("exited with {code}")),
+        StepEnd::Signaled { signal: 9 } if !killed_here => failed(format!(
+            "was killed by signal 9 (SIGKILL), perhaps by the kernel's out-of-memory killer: its largest \
                  process had used {} MiB of memory",
-                peak_memory.div_ceil(1 << 20)
-            )
-        }
+            peak_memory.div_ceil(1 << 20)
+        )),
         StepEnd::Signaled { signal } => {
-            let why = format!("{name} was killed by {}", describe_signal(*signal));
+            let why = failed(format!("was killed by {}", describe_signal(*signal)));
             // Only these signals can result from running out of memory.
             return Some(if matches!(signal, 5 | 6 | 7 | 9 | 11) { with_limits(step, why) } else { why });
         }
@@ -28,10 +26,10 @@ pub(crate) fn failure(step: &Step, ended: &StepEnd, killed_here: bool, peak_memo
             let limit = step.time_limit.unwrap_or_default();
             let setting =
                 step.time_limit_setting.as_ref().map(|name| format!(" ({name})")).unwrap_or_default();
-            return Some(format!(
-                "{name} was stopped: its time limit of {}{setting} was exceeded",
+            return Some(failed(format!(
+                "was stopped: its time limit of {}{setting} was exceeded",
                 describe_duration(limit)
-            ));
+            )));
         }
         StepEnd::NotStarted { why } => return Some(why.clone()),
     };

@@ -43,7 +43,10 @@ impl Preserved {
                 Ok(content) => salvage.push((path, content)),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 Err(error) => {
-                    return Err(format!("{} was not started: cannot read {path:?}: {error}", step.name));
+                    return Err(diagnostics::mark::not_started(
+                        &step.name,
+                        &format!("cannot read {path:?}: {error}"),
+                    ));
                 }
             }
         }
