@@ -23,7 +23,7 @@ impl Admin {
         if body.trim().is_empty() {
             return Err(Refusal::Invalid { pointer: BODY, detail: "a comment must not be empty".to_owned() });
         }
-        let comment = Comment { by: caller.name(), body, kind: None };
+        let comment = Comment { by: caller.name(), body, decision: None };
         self.create_object(Object::new(workspace.organization, run.id, None, comment, self.engine.now()))
             .await
     }

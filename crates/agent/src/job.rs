@@ -93,11 +93,12 @@ async fn complete(
     if ended.as_ref().is_ok_and(|ended| !ended.never_ran()) {
         execution.retire();
     }
-    if ended.as_ref().is_ok_and(|ended| ended.failure().is_some()) {
-        shared.runner.suspect_providers(&run_dir, &last_error(&run_dir, ticket.stage).unwrap_or_default());
-        if shared.eviction_grace.get().is_some() {
-            note_eviction(&run_dir, ticket.stage);
-        }
+    if let Some(step) = ended.as_ref().ok().and_then(|ended| ended.failed_step()) {
+        let errors = diagnostics::errors(&log_tail(&run_dir, ticket.stage).unwrap_or_default());
+        shared.runner.suspect_providers(&run_dir, &step.name, &errors);
+    }
+    if ended.as_ref().is_ok_and(|ended| ended.failure().is_some()) && shared.eviction_grace.get().is_some() {
+        note_eviction(&run_dir, ticket.stage);
     }
     let with_snapshot = grant.is_some_and(|grant| grant.snapshot);
     Delivery { shared, ticket, execution: execution.get(), orders, log, with_snapshot }.deliver(ended).await
@@ -112,12 +113,12 @@ fn note_eviction(run_dir: &RunDir, stage: Stage) {
     }
 }
 
-/// The end of the stage's log, from its last error on.
-fn last_error(run_dir: &RunDir, stage: Stage) -> Option<String> {
-    const TAIL: u64 = 4096;
+/// The end of the stage's log, where the errors are.
+fn log_tail(run_dir: &RunDir, stage: Stage) -> Option<String> {
+    const TAIL: u64 = 64 * 1024;
     let log = Log::from(open_optional(&run_dir.log(stage)).ok()??);
     let tail = log.read(log.len(true).ok()?.saturating_sub(TAIL), TAIL).ok()?;
-    Some(String::from_utf8_lossy(&tail).rsplit_once("Error: ")?.1.to_owned())
+    Some(String::from_utf8_lossy(&tail).into_owned())
 }
 
 /// Deletes the job's files except for a retained state, and then its claim. Nothing is deleted before both marks are written.

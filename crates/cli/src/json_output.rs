@@ -201,6 +201,8 @@ impl<'a> RunJson<'a> {
 pub(crate) struct RunReportJson<'a> {
     #[serde(flatten)]
     run: RunJson<'a>,
+    /// What the plan does, and how it was made; `null` without a plan.
+    plan_facts: SnakeCase<'a, Option<Box<lifecycle::PlanFacts>>>,
     /// The plan summary; `null` without a plan.
     review: Option<ReviewJson<'a>>,
     /// The plan's warnings and distinct edits; `null` without a plan.
@@ -283,6 +285,7 @@ impl<'a> RunReportJson<'a> {
         });
         Self {
             run: RunJson::new(run),
+            plan_facts: SnakeCase(&run.signalbox.plan_facts),
             review: review.map(ReviewJson),
             edits: edits.map(SnakeCase),
             apply_progress: progress.map(SnakeCase),

@@ -12,6 +12,17 @@ use crate::terminal;
 pub(crate) struct Step {
     pub(crate) command: String,
     pub(crate) description: &'static str,
+    pub(crate) shows_log: bool,
+}
+
+impl Step {
+    pub(crate) const fn new(command: String, description: &'static str) -> Self {
+        Self { command, description, shows_log: false }
+    }
+
+    const fn of_log(command: String, description: &'static str) -> Self {
+        Self { command, description, shows_log: true }
+    }
 }
 
 /// The waits for other workspaces.
@@ -67,7 +78,7 @@ fn offered(run: &Run) -> Option<Step> {
         Offer::Retry => (format!("signalbox run retry {id}"), "try it again"),
         Offer::OpenRun | Offer::Unknown => return None,
     };
-    Some(Step { command, description })
+    Some(Step::new(command, description))
 }
 
 /// Returns the actions available to the user, starting with the one that the daemon offers.
@@ -75,17 +86,18 @@ pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
     let (can, may, id) = (run.actions, run.permissions, &run.id);
     let next = run.next_step();
     let mut steps = Vec::from_iter(offered(run));
-    steps.extend(next.other_run.as_ref().map(|other| Step {
-        command: format!("signalbox run show {other}"),
-        description: "look at that run",
-    }));
+    steps.extend(
+        next.other_run
+            .as_ref()
+            .map(|other| Step::new(format!("signalbox run show {other}"), "look at that run")),
+    );
+    let works = !run.is_final() && !run.awaits_user();
+    steps.extend(works.then(|| Step::of_log(format!("signalbox logs -f {id}"), "follow its log")));
     let mut step = |possible: bool, command: String, does| {
         if possible {
-            steps.push(Step { command, description: does });
+            steps.push(Step::new(command, does));
         }
     };
-    let works = !run.is_final() && !run.awaits_user();
-    step(works, format!("signalbox logs -f {id}"), "follow its log");
     // One code is enough: the override ends every wait for other workspaces.
     if let Some(order) = ORDER.into_iter().find_map(|kind| run.wait_reason(kind)) {
         step(run.can_release(), override_command(id, &order.code), "start it without waiting");
@@ -109,7 +121,7 @@ pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
     let killable = run.is_canceling() && may.can_force_cancel;
     step(killable, format!("signalbox run cancel --force {id}"), "kill it");
     let has_log = Stage::EXECUTED.into_iter().any(|stage| run.progress(stage) == Progress::Begun);
-    step(!works && has_log, format!("signalbox logs {id}"), "read its log");
+    steps.extend((!works && has_log).then(|| Step::of_log(format!("signalbox logs {id}"), "read its log")));
     steps
 }
 

@@ -1,6 +1,6 @@
 //! Plans of a working tree.
 
-use wire::{CommitQuery, KnownCommits, PlanError, QueuedPlans, WorkingTreePlan};
+use wire::{CommitQuery, KnownCommits, QueuedPlans, WorkingTreePlan};
 
 use crate::{Client, ClientError};
 
@@ -20,10 +20,5 @@ impl Client {
     pub async fn plan_working_tree(&self, request: &WorkingTreePlan) -> Result<QueuedPlans, ClientError> {
         let url = self.extension_url(["organizations", self.organization().await?, "working-tree", "plans"]);
         self.post_with_long_timeout(url, request).await
-    }
-
-    /// The errors in the log of a run's plan.
-    pub async fn plan_errors(&self, run: &str) -> Result<Vec<PlanError>, ClientError> {
-        self.get_json(self.extension_url(["runs", run, "plan-errors"]), &[]).await
     }
 }

@@ -115,7 +115,7 @@ impl Engine {
 
     /// The engine that made the run's plan, or else the one that the run's settings select.
     pub async fn engine_of(&self, run: &Run) -> Result<versions::Engine, store::Error> {
-        if let Some(engine) = run.plan.as_ref().and_then(|plan| plan.engine) {
+        if let Some(engine) = run.plan.as_ref().and_then(|plan| plan.facts.engine) {
             return Ok(engine);
         }
         Ok(self.context.settings.engine_of(&self.context.settings.of_run(run).await?.unwrap_or_default()))

@@ -96,7 +96,7 @@ pub use runs::state_push::{StatePush, StateUploadRequest};
 pub use runs::undo::Restoration;
 pub use runs::undo_change::{UndoAudit, UndoPart, UndoResult};
 pub use runs::untrusted::restrict_for_pull_request;
-pub use stage::{Diagnostic, set_settings};
+pub use stage::set_settings;
 pub use start::{Ended, StartError};
 pub use upkeep::leftovers::discard_run_files;
 pub use upkeep::restored::{Recovery, cancel_unfinished_runs};

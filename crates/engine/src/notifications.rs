@@ -132,11 +132,11 @@ async fn deliveries(
 /// A run's own secrets may be gone by now, so whatever its error quotes was masked when it was recorded. This also masks
 /// Signalbox's own words, which can contain a setting.
 async fn error_for_chat(context: &Context, run: &Run) -> Result<Option<String>, store::Error> {
-    let Some(error) = &run.error else { return Ok(None) };
+    let Some(error) = run.error() else { return Ok(None) };
     let checks = check_results::of(&context.store, &[run]).await?.concat();
     let failed = checks.iter().filter(|check| check.source == Source::Hook && check.result.is_failure());
     let lines =
-        [text::without_colours(error)].into_iter().chain(failed.flat_map(|check| gist(&check.report)));
+        [text::without_colours(&error)].into_iter().chain(failed.flat_map(|check| gist(&check.report)));
     let error = Vec::from_iter(lines.filter(|line| !line.is_empty())).join("\n");
     match context.outbound_mask(run).await {
         Ok(mask) => Ok(Some(chat::excerpt(&mask.message(error)))),
@@ -225,8 +225,8 @@ impl RunDetails<'_> {
             state: self.entry.to.name().to_owned(),
             subject: self.run.options.message.lines().next().unwrap_or_default().to_owned(),
             origin: format!("Queued by {}{commit}", self.run.created_by),
-            plan: plan.map(|plan| plan.in_one_line()),
-            destroys: plan.is_some_and(|plan| plan.destructions > 0),
+            plan: plan.map(|plan| plan.facts.in_one_line()),
+            destroys: plan.is_some_and(|plan| plan.facts.counts.destructions > 0),
             notes: notes.collect(),
             error: self.error.map(str::to_owned),
         }

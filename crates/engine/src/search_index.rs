@@ -130,8 +130,9 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
         };
     let settings = context.settings.of(&workspace).await?.unwrap_or_default();
     let engine = context.settings.engine_of(&settings);
-    let version =
-        plan.map(|plan| plan.terraform_version.clone()).or(state.map(|state| state.meta.terraform_version));
+    let version = plan
+        .map(|plan| plan.facts.terraform_version.clone())
+        .or(state.map(|state| state.meta.terraform_version));
     // A unit's modules are relative to its source, which the plan does not name.
     let root = (!settings.command_options.terragrunt).then_some(settings.working_directory.as_str());
     let components =

@@ -38,7 +38,13 @@ impl Counts {
         }
     }
 
-    pub(crate) fn count(&mut self, actions: &[String], is_import: bool, is_move: bool) {
+    /// Whether the plan destroys or forgets a resource.
+    pub const fn is_destructive(&self) -> bool {
+        self.destructions > 0 || self.forgets > 0
+    }
+
+    /// Counts one resource change of a plan's JSON.
+    pub fn count(&mut self, actions: &[String], is_import: bool, is_move: bool) {
         self.moves += u64::from(is_move);
         self.imports += u64::from(is_import);
         for action in actions {

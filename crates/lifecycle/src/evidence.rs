@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::Counts;
 use crate::{Stage, State};
 
 /// An apply or a state push, with the facts of its time. It outlives its run and its workspace, and only its end is added later.
@@ -106,6 +107,19 @@ pub struct AppliedCounts {
     pub forget: u64,
     /// Resources that get a new address.
     pub r#move: u64,
+}
+
+impl From<Counts> for AppliedCounts {
+    fn from(Counts { imports, additions, changes, destructions, forgets, moves }: Counts) -> Self {
+        Self {
+            add: additions,
+            change: changes,
+            destroy: destructions,
+            import: imports,
+            forget: forgets,
+            r#move: moves,
+        }
+    }
 }
 
 /// A pull request whose merge a plan puts into effect.

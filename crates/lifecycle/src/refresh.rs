@@ -94,55 +94,13 @@ impl Refresh {
     }
 }
 
-/// Stores a [`Refresh`] in a member that says whether a plan is unrefreshed: `true`, `"minimal"` or `false`.
-pub mod as_unrefreshed {
-    use serde::{Deserialize, Deserializer, Serialize as _, Serializer};
-
-    use super::Refresh;
-
-    /// For `#[serde(with)]`.
-    pub fn serialize<S: Serializer>(refresh: &Refresh, serializer: S) -> Result<S::Ok, S::Error> {
-        match refresh {
-            Refresh::Skipped => serializer.serialize_bool(true),
-            Refresh::Minimal => refresh.serialize(serializer),
-            Refresh::Full => serializer.serialize_bool(false),
-        }
-    }
-
-    /// For `#[serde(with)]`.
-    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Refresh, D::Error> {
-        #[derive(Deserialize)]
-        #[serde(untagged)]
-        enum Stored {
-            Unrefreshed(bool),
-            Named(Refresh),
-        }
-        Ok(match Stored::deserialize(deserializer)? {
-            Stored::Unrefreshed(true) => Refresh::Skipped,
-            Stored::Unrefreshed(false) => Refresh::Full,
-            Stored::Named(refresh) => refresh,
-        })
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::Refresh::{Full, Minimal, Skipped};
-    use super::*;
 
     #[test]
     fn minimal_refresh_of_a_destroy_reads_nothing() {
         assert_eq!([Skipped, Minimal, Full].map(|one| one.effect(true)), [Skipped, Skipped, Full]);
         assert_eq!([Skipped, Minimal, Full].map(|one| one.effect(false)), [Skipped, Minimal, Full]);
-    }
-
-    #[test]
-    fn stored_forms_round_trip() {
-        for (refresh, stored) in [(Skipped, json!(true)), (Minimal, json!("minimal")), (Full, json!(false))] {
-            assert_eq!(as_unrefreshed::serialize(&refresh, serde_json::value::Serializer).unwrap(), stored);
-            assert_eq!(as_unrefreshed::deserialize(stored).unwrap(), refresh);
-        }
     }
 }

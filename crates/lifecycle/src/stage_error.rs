@@ -13,6 +13,9 @@ pub enum StageError {
     /// A transient error: the attempt is repeated.
     #[error("{0}")]
     Transient(String),
+    /// A transient error of the store. It keeps its type, so that the API can tell an agent the cause.
+    #[error(transparent)]
+    Storage(Box<dyn std::error::Error + Send + Sync>),
 }
 
 impl StageError {
@@ -24,7 +27,7 @@ impl StageError {
 
     /// Whether repeating the attempt may help.
     pub const fn is_transient(&self) -> bool {
-        matches!(self, Self::Transient(_))
+        matches!(self, Self::Transient(_) | Self::Storage(_))
     }
 
     /// Wraps the join error of a background task as a transient error.

@@ -7,9 +7,9 @@ use serde::de::{Error as _, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
+use crate::Counts;
 use crate::change::{Action, Change, OutputAction, OutputChange};
 use crate::check::Check;
-use crate::counts::Counts;
 use crate::invocation::{Deferred, RawInvocation};
 use crate::notation::path_text;
 use crate::relevance::{Reference, Relevance, drifted_attributes};

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use lifecycle::{Counts, PlanFacts};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 
 use crate::Error;
-use crate::counts::Counts;
 use crate::json::Json;
 use crate::remote_state::RemoteState;
 
@@ -17,18 +17,12 @@ const EPHEMERAL: &str = "ephemeral";
 /// The parts of a plan that determine how its run proceeds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Summary {
-    /// The Terraform version that created the plan.
-    pub terraform_version: String,
+    /// What its JSON shows. Only the run knows `has_changes`, `refresh` and `engine`.
+    pub facts: PlanFacts,
     /// Whether planning failed partway. Available even if the exit status was lost.
     pub errored: bool,
-    /// The resource counts.
-    pub counts: Counts,
-    /// Whether the plan destroys every resource that exists, whatever it adds, even if it is not a destroy run.
-    pub destroys_all: bool,
     /// Whether the prior state has managed resources.
     pub had_resources: bool,
-    /// The names of the outputs that the plan creates, changes or removes.
-    pub changed_outputs: Vec<String>,
     /// The other states that the plan has read.
     pub remote_states: Vec<RemoteState>,
     /// The local state files that the plan has read, or that its apply will read.
@@ -197,12 +191,15 @@ impl Summary {
         Ok(Self {
             transfers: managed.filter_map(Transfer::of).collect(),
             state_files,
-            terraform_version,
+            facts: PlanFacts {
+                counts,
+                destroys_all,
+                changed_outputs: Some(changed.map(|(name, _)| name).collect()),
+                terraform_version,
+                ..PlanFacts::default()
+            },
             errored,
-            counts,
-            destroys_all,
             had_resources,
-            changed_outputs: changed.map(|(name, _)| name).collect(),
             remote_states,
         })
     }
@@ -232,7 +229,7 @@ mod tests {
         };
         let changes = [from("a.c", "no-op"), from("a.d", "update"), from("a.b", "forget")];
         assert_eq!(
-            summary(json!({ "resource_changes": changes })).counts.to_string(),
+            summary(json!({ "resource_changes": changes })).facts.counts.to_string(),
             "0 to add, 1 to change, 0 to destroy, 1 to forget, 2 to move"
         );
     }
@@ -243,6 +240,7 @@ mod tests {
             summary(
                 json!({ "resource_changes": [resource("managed", "delete"), resource("managed", other)] }),
             )
+            .facts
             .destroys_all
         };
         assert_eq!(["create", "no-op", "update"].map(destroys_all), [true, false, false]);
@@ -255,9 +253,12 @@ mod tests {
             "resource_drift": [resource(EPHEMERAL, "delete")],
             "prior_state": { "values": { "root_module": { "resources": [{ "mode": EPHEMERAL }] } } },
         }));
-        assert_eq!((only.counts, only.destroys_all, only.had_resources), (Counts::default(), false, false));
+        assert_eq!(
+            (only.facts.counts, only.facts.destroys_all, only.had_resources),
+            (Counts::default(), false, false)
+        );
         let changes = [resource(EPHEMERAL, "open"), resource("managed", "delete")];
-        assert!(summary(json!({ "resource_changes": changes })).destroys_all);
+        assert!(summary(json!({ "resource_changes": changes })).facts.destroys_all);
         assert!(summary(json!({ "resource_drift": [resource("managed", "delete")] })).had_resources);
     }
 }

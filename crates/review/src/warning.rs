@@ -1,5 +1,6 @@
 //! Reads Terraform's warnings from the log of a plan.
 
+use diagnostics::{Printed, Severity};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -27,10 +28,8 @@ impl Warning {
 
     /// Shortens the detail.
     pub(crate) fn new(summary: &str, detail: &str, places: Vec<String>) -> Self {
-        let mut detail = detail.trim().lines().map(str::trim_end).collect::<Vec<_>>().join("\n");
-        if let Some((end, _)) = detail.char_indices().nth(MAX_DETAIL_CHARS) {
-            detail.replace_range(end.., "…");
-        }
+        let detail = Vec::from_iter(detail.trim().lines().map(str::trim_end)).join("\n");
+        let detail = text::shortened(&detail, MAX_DETAIL_CHARS);
         Self { summary: summary.trim().to_owned(), detail, places }
     }
 
@@ -65,52 +64,22 @@ impl Warning {
     /// Finds the warnings in a log, with or without colors.
     #[must_use]
     pub fn in_log(log: &str) -> Vec<Self> {
-        let log = text::without_colours(log);
-        let (mut lines, mut warnings) = (log.lines().peekable(), Vec::new());
-        let mut previous = "";
-        while let Some(line) = lines.next() {
-            // Terraform sets its heading apart. Signalbox's own warnings are single lines.
-            let is_apart = std::mem::replace(&mut previous, line).is_empty() && lines.peek() == Some(&"");
-            let (summary, body): (_, Vec<&str>) = if let Some(summary) = line.strip_prefix("│ Warning: ") {
-                let framed = std::iter::from_fn(|| lines.next_if(|line| line.starts_with('│')));
-                (summary, framed.map(|line| line.get("│ ".len()..).unwrap_or_default()).collect())
-            } else if let Some(summary) = line.strip_prefix("Warning: ").filter(|_| is_apart) {
-                // Without a frame, only the first paragraph is certainly part of the warning.
-                let mut has_detail = false;
-                let mut belongs = |line: &&str| {
-                    let is_next =
-                        line.starts_with("Warning: ") || line.starts_with("Error: ") || line.starts_with('─');
-                    has_detail |= !line.is_empty() && !line.starts_with(' ');
-                    !(is_next || has_detail && line.is_empty())
-                };
-                let body: Vec<_> = std::iter::from_fn(|| lines.next_if(&mut belongs)).collect();
-                previous = body.last().copied().unwrap_or(line);
-                (summary, body)
-            } else {
-                continue;
-            };
-            if summary != CHECK_IN_LOG && warnings.len() < MAX_WARNINGS {
-                warnings.push(Self::parse(summary, &body));
-            }
-        }
-        warnings
+        let mut printed = diagnostics::read(log);
+        printed.retain(|warning| warning.severity == Severity::Warning && warning.summary != CHECK_IN_LOG);
+        printed.into_iter().take(MAX_WARNINGS).map(Self::of_printed).collect()
     }
 
-    fn parse(summary: &str, body: &[&str]) -> Self {
-        let (source, detail) =
-            body.split_at(body.iter().take_while(|line| line.is_empty() || line.starts_with(' ')).count());
-        let find = |prefix: &str| source.iter().find_map(|line| line.strip_prefix(prefix));
-        let position = find("  on ").and_then(|rest| rest.split([',', ':']).next());
-        let address = find("  with ").map(|address| address.trim_end_matches(','));
-        let mut places = Vec::from_iter(address.or(position).map(str::to_owned));
-        let mut words: Vec<&str> = Vec::new();
-        for line in detail {
+    fn of_printed(warning: Printed) -> Self {
+        let mut places =
+            Vec::from_iter(warning.address.or(warning.location.map(|location| location.to_string())));
+        let mut lines = Vec::new();
+        for line in &warning.detail {
             match line.strip_prefix("(and ").and_then(|rest| rest.split_once(" more similar warning")) {
                 Some((count, _)) => places.push(format!("{count} similar elsewhere")),
-                None => words.push(line),
+                None => lines.push(line.as_str()),
             }
         }
-        Self::new(summary, &words.join("\n"), places)
+        Self::new(&warning.summary, &lines.join("\n"), places)
     }
 }
 

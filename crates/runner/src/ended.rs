@@ -1,6 +1,7 @@
 //! The outcome of a supervised execution.
 
 use executor::{ExecutionResult, Lost, Outcome, Salvaged, StepEnd};
+use lifecycle::FailedStep;
 use lifecycle::hook::HookPoint;
 use serde::{Deserialize, Serialize};
 
@@ -113,6 +114,14 @@ impl Ended {
             Self::Lost(lost) => lost.step.as_deref().filter(|step| is_after_apply(step)),
             Self::Finished(_) | Self::Unknown(_) => None,
         }
+    }
+
+    /// The step that failed without a stop having been requested. Its diagnostics are yet to be read from the log.
+    pub fn failed_step(&self) -> Option<FailedStep> {
+        let result = self.result()?;
+        let Outcome::Failed { step, why } = &result.outcome else { return None };
+        let exit_code = result.step(step).and_then(executor::StepResult::exit_code);
+        Some(FailedStep { name: step.clone(), exit_code, message: why.clone(), ..FailedStep::default() })
     }
 
     /// Returns the failure message, or `None` on success.

@@ -1,13 +1,12 @@
 //! Describes how each hook of an execution ended, without I/O. Whether it failed depends only on its exit status.
 
 use checks::{Check, Report, Source, Summary, Verdict};
+use diagnostics::mark;
 use executor::{ExecutionResult, Outcome, StepEnd, StepResult};
 
 use crate::hook_reports::Reports;
 use crate::steps;
 
-/// Starts what the executor writes between steps.
-const OWN_LINE: &str = "signalbox: ";
 const LAST_LINES: usize = 30;
 
 /// Whether any hook was started.
@@ -90,8 +89,8 @@ fn explain(report: &mut Report, why: String, step: &StepResult, lines: &[&str]) 
 
 /// The end of a step's output. Its start is missing from `log` if the output is long.
 fn last_lines<'a>(log: &'a str, step: &str) -> Vec<&'a str> {
-    let output = log.rsplit_once(&format!("{OWN_LINE}running {step}\n")).map_or(log, |(_, output)| output);
-    let lines = Vec::from_iter(output.lines().take_while(|line| !line.starts_with(OWN_LINE)));
+    let output = log.rsplit_once(&mark::line(&mark::running(step))).map_or(log, |(_, output)| output);
+    let lines = Vec::from_iter(output.lines().take_while(|line| !mark::is_own(line)));
     lines[lines.len().saturating_sub(LAST_LINES)..].to_vec()
 }
 

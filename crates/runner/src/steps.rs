@@ -25,7 +25,7 @@ pub const UNLOCK_PROVIDERS: &str = "unlock-providers";
 /// Records which versions an upgrade has installed.
 pub const REPORT_UPGRADE: &str = "report-upgrade";
 /// Creates the plan.
-pub const PLAN: &str = "terraform plan";
+pub const PLAN: &str = lifecycle::PLAN_STEP;
 pub(crate) const PROVIDERS: &str = "install-providers";
 pub(crate) const GET: &str = "terraform get";
 pub(crate) const INIT: &str = "terraform init";

@@ -81,9 +81,6 @@ pub use unpack::{unpack, validate_archive};
 pub use variables::{Declaration, assigned_in};
 pub use withheld::withheld_links;
 
-/// The prefix of the log line that reports a failed fetch.
-pub const ERROR_PREFIX: &str = "Cannot fetch the configuration: ";
-
 /// Runs the executor step `take-configuration` on a request file.
 ///
 /// Exits with 0 after writing the report, or with 1 after logging the error as the last line.
@@ -92,7 +89,7 @@ pub fn run_fetch(request_path: &Path) -> ExitCode {
     match taken {
         Ok(_) => ExitCode::SUCCESS,
         Err(error) => {
-            let _ = writeln!(io::stderr(), "{ERROR_PREFIX}{error}.");
+            let _ = writeln!(io::stderr(), "Error: Cannot fetch the configuration: {error}.");
             ExitCode::FAILURE
         }
     }

@@ -92,7 +92,7 @@
 //! use lifecycle::State;
 //! use store::RunUpdate;
 //!
-//! let update = RunUpdate { error: None, ..RunUpdate::default() };
+//! let update = RunUpdate { failure: None, ..RunUpdate::default() };
 //! ```
 //!
 //! ```compile_fail,E0560

@@ -237,11 +237,7 @@ impl Error {
 
 impl From<Error> for lifecycle::StageError {
     fn from(error: Error) -> Self {
-        if error.is_transient() {
-            Self::Transient(error.to_string())
-        } else {
-            Self::Permanent(error.to_string())
-        }
+        if error.is_transient() { Self::Storage(Box::new(error)) } else { Self::Permanent(error.to_string()) }
     }
 }
 

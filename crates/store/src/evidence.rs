@@ -3,9 +3,7 @@
 use lifecycle::access::DAEMON;
 use lifecycle::approvals::Contributions;
 use lifecycle::catalog::ReasonKind;
-use lifecycle::evidence::{
-    Applied, AppliedCounts, AppliedKind, AppliedOverride, AppliedResult, MergedPullRequest,
-};
+use lifecycle::evidence::{Applied, AppliedKind, AppliedOverride, AppliedResult, MergedPullRequest};
 use lifecycle::flag::Flag;
 use lifecycle::reviews::{Reading, Review};
 use lifecycle::{Consent, Rule, State};
@@ -49,14 +47,7 @@ impl Launched<'_> {
             started_at: run.timestamps.get("applying-at").copied().unwrap_or(run.state_changed_at),
             ended_at: run.state.is_final().then_some(run.state_changed_at),
             result: AppliedResult::of(run.state),
-            counts: run.plan.as_ref().map(|plan| AppliedCounts {
-                add: plan.additions,
-                change: plan.changes,
-                destroy: plan.destructions,
-                import: plan.imports,
-                forget: plan.forgets.unwrap_or(0),
-                r#move: plan.moves.unwrap_or(0),
-            }),
+            counts: run.plan_facts().map(|facts| facts.counts.into()),
             message: lifecycle::wire::title(&run.options.message, &run.created_by),
             started_by: run.created_by.clone(),
             commit: pinned.or(fetched.map(|commit| &commit.sha)).cloned(),
@@ -113,15 +104,11 @@ impl Launched<'_> {
     }
 
     fn decisions(&self, kind: NoteKind) -> impl Iterator<Item = AppliedOverride> {
-        self.comments.iter().filter(move |note| note.kind == Some(kind)).map(
-            |Comment { by, body, .. }| {
-                let (what, why) = match body.split_once(": ") {
-                    Some((what, why)) => (what, Some(why.to_owned())),
-                    None => (body.trim_end_matches('.'), None),
-                };
-                AppliedOverride { by: by.clone(), what: what.to_owned(), why }
-            },
-        )
+        self.comments.iter().filter_map(move |note| {
+            let decision = note.decision.as_ref().filter(|decision| decision.kind == kind)?;
+            let why = note.text().map(str::to_owned);
+            Some(AppliedOverride { by: note.by.clone(), what: decision.deed.clone(), why })
+        })
     }
 
     fn accepted_warnings(&self) -> impl Iterator<Item = AppliedOverride> {

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use lifecycle::StageError;
 use rustix::io::Errno;
 
 use crate::{DatabaseFailure, Error};
@@ -84,20 +85,22 @@ impl Outage {
     pub fn of_file(error: &io::Error) -> Option<Self> {
         match error.kind() {
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Some(Self::DiskFull),
-            _ => Self::in_message(&error.to_string()),
+            _ => match error.get_ref().and_then(|cause| cause.downcast_ref()) {
+                Some(of_store) => Self::of(of_store),
+                None => Self::of_disk(&error.to_string()),
+            },
         }
     }
 
-    /// Classifies an error by its message alone, as for a [`lifecycle::StageError`].
-    pub fn in_message(message: &str) -> Option<Self> {
-        if let Some(response) = message.strip_prefix("bucket: ") {
-            return Some(Self::of_bucket(response));
+    /// The outage behind an error of a stage, if any.
+    pub fn of_stage(error: &StageError) -> Option<Self> {
+        match error {
+            StageError::Storage(error) => Self::of(error.downcast_ref()?),
+            StageError::Transient(message) | StageError::Permanent(message) => Self::of_disk(message),
         }
-        let database =
-            DATABASE_ERRORS.into_iter().find(|(kind, _)| message.contains(&format!("database: {kind}:")));
-        database.map(|(_, outage)| outage).or_else(|| Self::of_disk(message))
     }
 
+    /// Looks for the operating system's own words.
     fn of_disk(message: &str) -> Option<Self> {
         let is_quoted = |errno: Errno| message.contains(&io::Error::from(errno).to_string());
         DISK_ERRORS.into_iter().find_map(|(errno, outage)| is_quoted(errno).then_some(outage))
@@ -119,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn outage_is_recognized_from_error_or_message() {
+    fn outage_is_recognized_in_a_stage_too() {
         let disk = DISK_ERRORS.map(|(errno, outage)| (Error::file("file", &errno.into()), Some(outage)));
         let database = DATABASE_ERRORS
             .map(|(kind, outage)| (Error::Database { kind, reason: String::new() }, Some(outage)));
@@ -131,7 +134,7 @@ mod tests {
         ];
         for (error, outage) in disk.into_iter().chain(database).chain(others) {
             assert_eq!(Outage::of(&error), outage, "{error}");
-            assert_eq!(Outage::in_message(&error.to_string()), outage, "{error}");
+            assert_eq!(Outage::of_stage(&error.into()), outage);
         }
     }
 }

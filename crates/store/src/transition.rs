@@ -29,7 +29,7 @@ pub(crate) fn queued(new: NewRun) -> Run {
         cancel: None,
         plan: None,
         configuration_version,
-        error: None,
+        failure: None,
         policy: None,
         logs: BTreeMap::new(),
         damaged: None,
@@ -52,7 +52,8 @@ pub(crate) fn after(
     if launches_apply(from, *event) && permit.is_none_or(|permit| permit.run() != run.id) {
         return Err(Illegal { state: from, event: *event });
     }
-    let RunUpdate { force_cancel_from, plan, configuration_version, error, policy, log, .. } = update.clone();
+    let RunUpdate { force_cancel_from, plan, configuration_version, failure, policy, log, .. } =
+        update.clone();
     if let (Some(force_available_at), Some(by)) = (force_cancel_from, by.user()) {
         run.cancel = Some(Cancel { by: by.to_owned(), at: *at, force_available_at, forced_at: None });
     }
@@ -61,7 +62,7 @@ pub(crate) fn after(
     }
     run.plan = plan.or(run.plan);
     run.configuration_version = configuration_version.or(run.configuration_version);
-    run.error = error.or(run.error);
+    run.failure = failure.or(run.failure);
     run.policy = policy.or(run.policy);
     run.logs.extend(log);
     run.updated_at = *at;

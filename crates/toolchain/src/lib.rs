@@ -32,5 +32,5 @@ pub use error::Error;
 pub use install::{Installed, Progress, Toolchain};
 pub use openpgp::{Fingerprint, PublicKey, VerifyError};
 pub use publisher::{Publisher, platform, sum_of};
-pub use request::{INSTALL_ERROR_PREFIX, InstallRequest, run_install};
+pub use request::{InstallRequest, run_install};
 pub use versions::{BadConstraint, Constraint, Engine, Version};

@@ -12,9 +12,6 @@ use versions::{Engine, Version};
 
 use crate::{Progress, Publisher, Toolchain};
 
-/// The prefix of a failed installation's last log line, which the reason follows.
-pub const INSTALL_ERROR_PREFIX: &str = "Not installed: ";
-
 /// The input of the installation step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstallRequest {
@@ -36,7 +33,7 @@ pub fn run_install(request: &Path) -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
             // The log may be full, but the exit status still reports the failure.
-            let _ = writeln!(io::stderr(), "{INSTALL_ERROR_PREFIX}{why}.");
+            let _ = writeln!(io::stderr(), "Error: Not installed: {why}.");
             ExitCode::FAILURE
         }
     }

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use diagnostics::Printed;
 use lifecycle::id::WorkspaceId;
 use review::RemoteState;
 use serde::{Deserialize, Serialize};
@@ -62,30 +63,18 @@ pub fn remote_states(log: &str) -> BTreeSet<String> {
 
 /// What could resolve each error in a plan's log. Empty if one of them does not involve upstream data.
 pub fn needs(log: &str) -> Vec<Need> {
-    let log = text::without_colours(log);
-    let mut errors: Vec<Vec<&str>> = Vec::new();
-    let mut is_in_error = false;
-    for line in log.lines().map(|line| line.strip_prefix('│').unwrap_or(line).trim()) {
-        if line.starts_with("Error: ") {
-            errors.push(Vec::new());
-        }
-        is_in_error =
-            line.starts_with("Error: ") || is_in_error && line != "╵" && !line.starts_with("Warning: ");
-        if let Some(error) = errors.last_mut().filter(|_| is_in_error) {
-            error.push(line);
-        }
-    }
-    let needs: Option<BTreeSet<_>> = errors.iter().map(|lines| need(lines)).collect();
+    let needs: Option<BTreeSet<_>> = diagnostics::errors(log).iter().map(need).collect();
     needs.into_iter().flatten().collect()
 }
 
-fn need(lines: &[&str]) -> Option<Need> {
-    let summary = lines.first()?.strip_prefix("Error: ")?;
+fn need(error: &Printed) -> Option<Need> {
+    let summary = &error.summary;
     if MISSING_STATE.iter().any(|known| summary.starts_with(known)) {
         return Some(Need::State);
     }
     // Below the source line, Terraform lists each reference, as in `│ local.net.vpc is object with 2 attributes`.
-    let references = lines.iter().filter_map(|line| Some(line.strip_prefix("│ ")?.split_once(" is ")?.0));
+    let references =
+        error.snippet.iter().filter_map(|line| Some(line.strip_prefix("│ ")?.split_once(" is ")?.0));
     let paths: Vec<_> = references
         .filter_map(|reference| CARRIERS.iter().find_map(|carrier| reference.strip_prefix(carrier)))
         .collect();
@@ -94,7 +83,7 @@ fn need(lines: &[&str]) -> Option<Need> {
     }
     // The first segment names the data source, local value or variable itself.
     let segments = paths.iter().flat_map(|path| path.split(['.', '[', ']', '"']).skip(1));
-    let text = lines.join(" ");
+    let text = Vec::from_iter(error.snippet.iter().chain(&error.detail).map(|line| line.trim())).join(" ");
     let quoted = [MISSING_ATTRIBUTE, "[\""]
         .map(|before| text.split(before).skip(1).filter_map(|rest| rest.split('"').next()));
     let is_name = |name: &&str| !name.is_empty() && *name != "outputs";

@@ -2,6 +2,7 @@
 //! a comment with values has them.
 
 use checks::{Check, Source, Verdict};
+use lifecycle::Failure;
 use lifecycle::hook::HookPoint;
 
 /// Prefixes of errors that no upstream apply can resolve.
@@ -19,9 +20,8 @@ const STATIC_ERRORS: [&str; 10] = [
 ];
 
 /// Whether `terraform plan` itself failed, in a way that other inputs could change.
-pub(crate) fn depends_on_inputs(error: &str) -> bool {
-    let (step, summary) = error.split_once(": ").unwrap_or((error, ""));
-    step.ends_with(" plan exited with 1") && !is_static(summary)
+pub(crate) fn depends_on_inputs(failure: &Failure) -> bool {
+    failure.is_of_evaluation() && !failure.diagnostics().iter().any(|error| is_static(&error.summary))
 }
 
 pub(crate) fn is_static(summary: &str) -> bool {
@@ -38,25 +38,44 @@ pub(crate) fn fatal_hook(checks: &[Check]) -> Option<&str> {
     checks.iter().find(is_fatal).map(|check| check.name.as_str())
 }
 
-/// The file and line of the error, such as `main.tf line 3`.
-pub fn location(error: &str) -> Option<String> {
-    let (_, place) = error.lines().next()?.rsplit_once(", on ")?;
-    let (file, rest) = place.split_once(" line ")?;
-    let line: u32 = rest.split([',', ' ']).next()?.parse().ok()?;
+/// The file and line of the first error, such as `main.tf line 3`. `None` if the name is a secret, or not that of a configuration file.
+pub(crate) fn location(failure: &Failure, mask: impl Fn(String) -> String) -> Option<String> {
+    let location = failure.diagnostics().first()?.location.as_ref()?;
+    let file = mask(location.file.clone());
     let is_path = file.chars().all(|char| char.is_alphanumeric() || "._-/".contains(char));
-    (is_path && (change_impact::is_configuration_file(file) || file.ends_with(".tfvars")))
-        .then(|| format!("{file} line {line}"))
+    let is_code = change_impact::is_configuration_file(&file) || file.ends_with(".tfvars");
+    (file == location.file && is_path && is_code).then(|| location.to_string())
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
+    use diagnostics::{Diagnostic, Location};
+    use lifecycle::{FailedStep, PLAN_STEP};
+
     use super::*;
+
+    /// A step that exited with 1, after errors with these summaries in the third line of `file`.
+    pub(crate) fn failure(step: &str, summaries: &[&str], file: &str) -> Failure {
+        let location = Some(Location { file: file.into(), line: 3, block: None });
+        let error = |summary: &&str| Diagnostic { location: location.clone(), ..Diagnostic::error(*summary) };
+        let diagnostics = summaries.iter().map(error).collect();
+        FailedStep {
+            name: step.into(),
+            exit_code: Some(1),
+            message: "it ended".into(),
+            diagnostics,
+            omitted: 0,
+        }
+        .into()
+    }
 
     #[test]
     fn locations_contain_no_values() {
-        let error = "terraform plan exited with 1: bad key s3cret, with a.b[\"s3cret\"], on ../m/main.tf line 3, in resource\ns3cret";
-        assert_eq!(location(error).as_deref(), Some("../m/main.tf line 3"));
-        assert_eq!(location("terraform plan exited with 1: failed, on s3cret line 3"), None);
+        let place = |file| {
+            location(&failure(PLAN_STEP, &["bad key s3cret"], file), |text| text.replace("hunter2", "****"))
+        };
+        assert_eq!(place("../m/main.tf").as_deref(), Some("../m/main.tf line 3"));
+        assert_eq!(["s3cret", "hunter2.tf", "<value for var.a>.tf"].map(place), [None, None, None]);
     }
 
     #[test]
@@ -76,8 +95,11 @@ mod tests {
 
     #[test]
     fn static_errors_do_not_depend_on_inputs() {
-        assert!(depends_on_inputs("terraform plan exited with 1: Unsupported attribute, on main.tf line 3"));
-        assert!(!depends_on_inputs("terraform plan exited with 1: Unsupported argument, on main.tf line 3"));
-        assert!(!depends_on_inputs("terraform init exited with 1: Invalid expression"));
+        let depends = |step, summaries: &[&str]| depends_on_inputs(&failure(step, summaries, "main.tf"));
+        assert!(depends(PLAN_STEP, &["Unsupported attribute"]));
+        assert!(!depends(PLAN_STEP, &["Unsupported argument"]));
+        assert!(!depends(PLAN_STEP, &["Unsupported attribute", "Unsupported argument"]));
+        assert!(!depends("terraform init", &["Invalid expression"]));
+        assert!(!depends("before_plan hook plan", &["Invalid expression"]));
     }
 }

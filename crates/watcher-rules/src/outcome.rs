@@ -1,23 +1,25 @@
 //! How runs and held plans are described on a forge.
 
 use checks::Check;
-use lifecycle::catalog::{ClearedBy, ReasonKind};
+use lifecycle::catalog::ReasonKind;
 use lifecycle::id::RunId;
 use lifecycle::next_step::Situation;
 use lifecycle::readiness::{Blocker, Readiness};
 use lifecycle::{Refresh, Stage, State};
-use store::{PlanSummary, Run};
+use store::Run;
 use vcs_types::Outcome;
 use vcs_types::StatusState::{Canceled, Failure, Pending, Success};
 
 use crate::failure::{depends_on_inputs, fatal_hook};
+use crate::plan_words::{self, MATCHES_REVIEW};
 use crate::records::{
     Entry, Failure as Excusable, Flagged, Followed, Forecast, Hold, Merge, Progress, Provisional, PullRequest,
 };
 use crate::review_news::ReviewNews;
-use crate::wait::Wait;
+use crate::wait::{Decision, Wait};
 
-const MATCHES_REVIEW: &str = "matches the reviewed plan";
+const NEEDS_APPROVAL: &str = "Waiting for approval";
+const NEEDS_CONFIRMATION: &str = "Waiting for confirmation";
 
 /// The end of a status that rests on plans with this refresh.
 pub(crate) fn refresh_label(refresh: Refresh) -> String {
@@ -55,23 +57,23 @@ impl Followed {
         self.ended = run.is_none_or(|run| run.state.is_final());
         self.outcome = run.map_or_else(
             || Outcome::new(Canceled, "The run has been deleted"),
-            |run| with_wait(run, readiness, &run.plan.as_ref().map_or_else(String::new, changes)),
+            |run| with_wait(run, readiness, &run.plan.as_ref().map_or_else(String::new, plan_words::changes)),
         );
         self.without_match = run.and_then(|run| {
             let plan = run.plan.as_ref()?;
             plan.reviewed.as_ref().filter(|reviewed| reviewed.matches() && reviewed.others.is_empty())?;
-            Some(with_wait(run, readiness, &plan.in_one_line()).description)
+            Some(with_wait(run, readiness, &plan.facts.in_one_line()).description)
         });
         self.wait = run.zip(readiness).and_then(|(run, readiness)| Wait::of(run, readiness)).map(Box::new);
         self.reviews = run.and_then(|run| ReviewNews::of(run, readiness)).map(Box::new);
         self.has_changes =
-            run.and_then(|run| run.plan.as_ref()).is_some_and(|plan| self.ended && plan.has_changes);
+            run.and_then(|run| run.plan.as_ref()).is_some_and(|plan| self.ended && plan.facts.has_changes);
         self.is_applied = run.is_some_and(|run| run.state == State::Applied);
         self.refresh = run.and_then(Run::known_refresh).unwrap_or_default();
         self.failure = run.and_then(|run| match run.state {
             State::PolicySoftFailed => Some(Excusable::SoftPolicy),
             State::PlanErrored(Stage::Plan) => {
-                depends_on_inputs(run.error.as_ref()?).then_some(Excusable::Evaluation)
+                depends_on_inputs(run.failure.as_ref()?).then_some(Excusable::Evaluation)
             }
             _ => None,
         });
@@ -161,6 +163,15 @@ impl Entry {
             self.outcome_described(|plan| plan.without_match.clone().filter(|_| self.commit.is_some()));
         outcome.description += &self.later_commit();
         outcome
+    }
+
+    /// That result for a plan that needs a decision, without its warnings. `start` replaces the words about what it waits for.
+    pub(crate) fn decision_after_merge(&self, plan: &Decision, start: Option<&str>) -> String {
+        let start =
+            start.unwrap_or(if plan.approvers.is_some() { NEEDS_APPROVAL } else { NEEDS_CONFIRMATION });
+        let matches = (plan.reviewed_in.is_some() && self.commit.is_none()).then_some(MATCHES_REVIEW);
+        let parts = [Some(plan.changes.as_str()), matches, plan.blocker.as_deref()];
+        format!("{start}: {}{}", Vec::from_iter(parts.into_iter().flatten()).join("; "), self.later_commit())
     }
 
     /// The end of such a result, if the run is that of a later commit.
@@ -271,20 +282,17 @@ fn with_wait(run: &Run, readiness: Option<&Readiness>, changes: &str) -> Outcome
         Situation::Blocked(Blocker::Freeze(_)) => {
             return Outcome::new(Pending, format!("{}: {changes}", readiness.label(run.state)));
         }
-        Situation::NeedsApproval => {
-            outcome = Outcome::new(Pending, format!("Waiting for approval: {changes}"))
-        }
+        Situation::NeedsApproval => outcome = Outcome::new(Pending, format!("{NEEDS_APPROVAL}: {changes}")),
         _ => {}
     }
-    let mut blockers = readiness.blockers.iter().map(|blocker| blocker.description());
-    if let Some(blocker) = blockers.find(|blocker| blocker.cleared_by != ClearedBy::Daemon) {
+    if let Some(blocker) = plan_words::lasting_blocker(readiness) {
         // A person can decide in spite of it.
         let start = if situation.needs_decision() {
             format!("{};", outcome.description)
         } else {
             "Waiting:".to_owned()
         };
-        return Outcome::new(Pending, format!("{start} {}", blocker.summary));
+        return Outcome::new(Pending, format!("{start} {blocker}"));
     }
     // The counts already say that the plan differs from the reviewed one.
     let mut reasons = readiness.warnings().map(|reason| reason.kind());
@@ -306,7 +314,7 @@ fn of_run(run: &Run, changes: &str) -> Outcome {
             Outcome::new(Pending, "Planning")
         }
         State::NeedsConfirmation | State::PolicyChecked | State::PlannedAndSaved => {
-            Outcome::new(Pending, format!("Waiting for confirmation: {changes}"))
+            Outcome::new(Pending, format!("{NEEDS_CONFIRMATION}: {changes}"))
         }
         State::PolicyOverride => Outcome::new(Pending, "Waiting for a policy override"),
         State::Applied if run.has_failed_hook() => {
@@ -324,53 +332,5 @@ fn of_run(run: &Run, changes: &str) -> Outcome {
         State::Discarded(_) => Outcome::new(Canceled, "Discarded"),
         State::Canceled(_) if run.was_withdrawn() => Outcome::new(Canceled, "Discarded"),
         State::Canceled(_) => Outcome::new(Canceled, "Canceled"),
-    }
-}
-
-fn changes(plan: &PlanSummary) -> String {
-    let counts = plan.in_one_line();
-    match &plan.reviewed {
-        Some(reviewed) if reviewed.matches() && reviewed.others.is_empty() => {
-            format!("{counts}; {MATCHES_REVIEW}")
-        }
-        Some(reviewed) if reviewed.matches() => {
-            let numbers = reviewed.others.iter().chain([&reviewed.pull_request.number]).map(u64::to_string);
-            format!(
-                "{counts}; {MATCHES_REVIEW}s of pull requests {}",
-                text::some_listed(&Vec::from_iter(numbers), 5, "and")
-            )
-        }
-        Some(reviewed) => {
-            let cause = reviewed.refresh.labels().map(|labels| format!(", which {}", labels.predicate));
-            format!("{counts}; differs from the reviewed plan{}", cause.unwrap_or_default())
-        }
-        None => counts,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn statuses_name_every_kind_of_change() {
-        let zeros = "0 to add, 0 to change, 0 to destroy";
-        for (fields, expected) in [
-            (json!({ "forgets": 1, "moves": 2 }), format!("{zeros}, 1 to forget, 2 to move")),
-            (json!({ "forgets": 0, "imports": 1 }), format!("1 to import, {zeros}")),
-            (json!({ "forgets": 0, "moves": 0 }), "no resource changes, 1 output change".to_owned()),
-            (json!({ "has-changes": false }), "no changes".to_owned()),
-            // An earlier release did not record whether the plan also forgets a resource.
-            (json!({}), zeros.to_owned()),
-        ] {
-            let mut plan = json!({
-                "has-changes": true, "additions": 0, "changes": 0, "destructions": 0, "imports": 0,
-                "changed-outputs": ["url"], "plan-digest": store::Digest::of(b""), "terraform-version": "1.11.4",
-            });
-            plan.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
-            assert_eq!(changes(&serde_json::from_value(plan).unwrap()), expected);
-        }
     }
 }

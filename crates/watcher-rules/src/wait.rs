@@ -9,6 +9,8 @@ use lifecycle::readiness::{Blocker, Readiness};
 use serde::{Deserialize, Serialize};
 use store::{PullRequestLink, Run};
 
+use crate::plan_words;
+
 /// A wait that does not end by itself, or only after other runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -40,8 +42,13 @@ pub enum Wait {
 }
 
 /// A plan that waits for a confirmation or an approval.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Decision {
+    /// Its counts, and how it compares with its review unless `reviewed_in` says so.
+    #[serde(default)]
+    pub changes: String,
+    /// The public summary of what else keeps it from being applied.
+    pub blocker: Option<String>,
     /// The web UI's sentence about the missing approvals, which names users.
     pub approvers: Option<String>,
     /// The key and the public summary of each warning.
@@ -75,11 +82,17 @@ impl Wait {
                     plan.reviewed.as_ref().filter(|review| review.matches() && review.others.is_empty());
                 let warnings = readiness.warnings();
                 Some(Self::Decision(Decision {
+                    changes: if review.is_some() {
+                        plan.facts.in_one_line()
+                    } else {
+                        plan_words::changes(plan)
+                    },
+                    blocker: plan_words::lasting_blocker(readiness).map(str::to_owned),
                     approvers: (situation == Situation::NeedsApproval).then(sentence),
                     warnings: warnings
                         .map(|one| (one.key(), one.kind().description().summary.to_owned()))
                         .collect(),
-                    is_destructive: plan.destructions > 0 || plan.forgets.is_some_and(|count| count > 0),
+                    is_destructive: plan.facts.counts.is_destructive(),
                     reviewed_in: review.map(|review| review.pull_request.number),
                 }))
             }

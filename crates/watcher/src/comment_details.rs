@@ -32,7 +32,7 @@ impl Extent {
 
 /// Whether the run has come far enough to have details.
 pub(crate) fn exist(run: &Run) -> bool {
-    run.plan.is_some() || run.error.is_some() || matches!(run.state, State::PlanErrored(_))
+    run.plan.is_some() || run.failure.is_some() || matches!(run.state, State::PlanErrored(_))
 }
 
 pub(crate) async fn read(
@@ -52,8 +52,8 @@ pub(crate) async fn read(
     for check in &mut details.checks {
         check.report.mask(|text| mask.message(text));
     }
-    if let Some(error) = run.error.clone() {
-        details.add_error(&mask.message(error));
+    if let Some(failure) = &run.failure {
+        details.add_error(failure, |text| mask.message(text));
     }
     if let Some(reviewed) = run.plan.as_ref().and_then(|plan| plan.reviewed.as_deref()) {
         let line =

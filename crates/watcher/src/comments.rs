@@ -144,7 +144,7 @@ impl Comments {
                     outcome: entry.outcome(),
                     details: details.flatten(),
                     is_unread: matches!(details, Some(None)),
-                    counts: run.and_then(|run| Some(run.plan.as_ref()?.counts())),
+                    counts: run.and_then(|run| Some(run.plan_facts()?.counts)),
                     names_people: takes_commands || has_values(*id),
                     takes_commands,
                 }
@@ -197,7 +197,9 @@ impl Comments {
         mut runs: Vec<(&Run, Key)>,
     ) -> Result<(), store::Error> {
         runs.sort_by_key(|(run, (_, extent, _))| {
-            let impact = run.plan.as_ref().map(|plan| (plan.destructions, plan.forgets, plan.has_changes));
+            let impact = run
+                .plan_facts()
+                .map(|facts| (facts.counts.destructions, facts.counts.forgets, facts.has_changes));
             (*extent != Extent::Whole, std::cmp::Reverse(impact), run.seq)
         });
         runs.truncate(MAX_PLANS);

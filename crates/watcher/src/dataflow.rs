@@ -17,8 +17,8 @@ pub(crate) async fn of(context: &WatcherPort, run: &Run) -> Result<Dataflow, sto
     let is_new = standing.is_some_and(|one| one.state.is_none() && one.baseline.rollout.last_apply.is_none());
     Ok(Dataflow {
         inputs: plan.inputs.iter().map(|input| input.workspace).collect(),
-        changed_outputs: plan.changed_outputs.clone().unwrap_or_default(),
-        is_first: is_new && plan.has_changes,
+        changed_outputs: plan.facts.changed_outputs.clone().unwrap_or_default(),
+        is_first: is_new && plan.facts.has_changes,
         ..Dataflow::default()
     })
 }

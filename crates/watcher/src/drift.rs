@@ -222,7 +222,7 @@ pub(crate) async fn findings(
     run: &Run,
 ) -> Result<Result<Findings, String>, store::Error> {
     if !matches!(run.state, State::PlannedAndFinished | State::NoChanges) {
-        return Ok(Err(run.error.clone().unwrap_or_else(|| "the check was canceled".to_owned())));
+        return Ok(Err(run.error().unwrap_or_else(|| "the check was canceled".to_owned())));
     }
     if run.basis().is_some_and(|basis| basis.hazard == Some(Hazard::LocationChanged)) {
         return Ok(Err(needs_apply(Hazard::LocationChanged)));

@@ -38,7 +38,8 @@ fn condition_of(run: &Run) -> Option<Finding> {
         && !run.facts.destroy
         && run.options.undoes.is_none()
         && matches!(run.provenance(), Provenance::Current | Provenance::Other);
-    let is_unapplied = run.state != State::Applied && run.plan.as_ref().is_some_and(|plan| plan.has_changes);
+    let is_unapplied =
+        run.state != State::Applied && run.plan.as_ref().is_some_and(|plan| plan.facts.has_changes);
     match run.state {
         State::PlanErrored(_) => Some(Finding::PlanFailed(run.id)),
         _ => (is_of_source && is_unapplied).then_some(Finding::UnappliedPlan(run.id)),

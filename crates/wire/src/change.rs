@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use diagnostics::Diagnostic;
 use jiff::Timestamp;
-
 use review::edits::Edits;
 use review::group::{Group, Variant};
 use schemars::JsonSchema;
@@ -213,6 +213,9 @@ pub struct ChangeRun {
     pub has_failed_hook: bool,
     /// The first line of the run's error message.
     pub error: Option<String>,
+    /// All of its errors, if edits were requested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub errors: Option<RunErrors>,
     /// The nearest workspaces of the change whose runs come first: upstream ones, or in a teardown, downstream ones.
     pub depends_on: Vec<String>,
     /// The length of the run's longest dependency chain.
@@ -243,6 +246,15 @@ pub struct ChangeRun {
     /// Whether the caller may queue runs in its workspace.
     #[serde(default)]
     pub can_queue: bool,
+}
+
+/// What a user must fix in a failed run.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct RunErrors {
+    /// The directory of the source at which their paths start. `null` for a Terragrunt unit, whose files may be generated.
+    pub directory: Option<String>,
+    /// The errors in its log, or else its own.
+    pub diagnostics: Vec<Diagnostic>,
 }
 
 impl ChangeRun {

@@ -115,7 +115,7 @@ pub use audit::{
 pub use body::{Body, Comment, Data, Linked, LockReason, Misfit, Patch, Related, RelatedTo, read};
 pub use change::{
     ChangeCause, ChangeDecision, ChangeList, ChangeReview, ChangeRun, ChangeSummary, DecisionResult,
-    Dependency, PlanCounts, SelectedRun, StateCount, UndoneBy,
+    Dependency, PlanCounts, RunErrors, SelectedRun, StateCount, UndoneBy,
 };
 pub use config::{
     ConfigAction, ConfigBlockChange, ConfigDiff, ConfigDiffRequest, ConfigPreview, ConfigSettingChange,
@@ -226,8 +226,8 @@ pub use vcs::{
     UnappliedCommits, VcsConnection, VcsExplanation, VcsRepoSettings,
 };
 pub use working_tree::{
-    CommitQuery, EditedFile, FileContent, FileMode, KnownCommits, PlanError, QueuedPlan, QueuedPlans,
-    SkippedWorkspace, WorkingTreePlan,
+    CommitQuery, EditedFile, FileContent, FileMode, KnownCommits, QueuedPlan, QueuedPlans, SkippedWorkspace,
+    WorkingTreePlan,
 };
 pub use workspace::{
     CommandSettings, SettingOverwrites, Workspace, WorkspaceActions, WorkspaceAttributes, WorkspaceCounts,

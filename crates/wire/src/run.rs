@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use jiff::Timestamp;
 use lifecycle::next_step::NextStep;
-use lifecycle::{PlanOptions, Refresh, State, wire as status};
+use lifecycle::{PlanFacts, PlanOptions, Refresh, State, wire as status};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -184,6 +184,9 @@ pub struct RunExtension {
     /// The plan's counts, including those that the plan resource lacks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan_counts: Option<PlanCounts>,
+    /// What the plan does, and how it was made.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan_facts: Option<Box<PlanFacts>>,
 }
 
 /// Resource counts of a plan, ordered by destructiveness.

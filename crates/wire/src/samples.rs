@@ -127,6 +127,7 @@ fn attributes() -> RunAttributes {
             is_waivable: false,
             change: None,
             plan_counts: None,
+            plan_facts: None,
             is_overridable: false,
             exclude_addrs: Vec::new(),
             refresh_used: None,

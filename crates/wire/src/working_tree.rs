@@ -119,17 +119,6 @@ pub struct QueuedPlan {
     pub reason: String,
 }
 
-/// An error in a plan's log.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct PlanError {
-    /// Such as `Unsupported argument`.
-    pub summary: String,
-    /// The first paragraph of its explanation.
-    pub detail: Option<String>,
-    /// Such as `on main.tf line 3, in resource "a" "b"`. The path starts at the root module.
-    pub location: Option<String>,
-}
-
 /// A selected workspace that got no plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]

@@ -38,35 +38,14 @@ pub(crate) fn workspace() -> Workspace {
 }
 
 pub(crate) fn plan() -> PlanSummary {
-    PlanSummary {
-        engine: None,
-        refresh: None,
-        provider_schemas: None,
-        state: None,
-        generated_configuration: false,
+    let counts = lifecycle::Counts { additions: 2, changes: 1, ..Default::default() };
+    let facts = lifecycle::PlanFacts {
         has_changes: true,
-        additions: 2,
-        changes: 1,
-        destructions: 0,
-        imports: 0,
-        forgets: Some(0),
-        moves: Some(0),
-        plan_digest: Digest::of(b"plan"),
-        plan_json: Some(Digest::of(b"{}")),
-        masked_plan_json: None,
-        diff: None,
-        destroys_all: false,
-        inputs: Vec::new(),
-        changed_outputs: None,
-        changed_versions: Vec::new(),
-        claim_warnings: Some(Vec::new()),
-        approvals: Box::default(),
-        plain_variables: None,
-        plan_excerpt: None,
-        reviewed: None,
-        basis: None,
+        counts,
         terraform_version: "1.11.4".into(),
-    }
+        ..Default::default()
+    };
+    PlanSummary { plan_json: Some(Digest::of(b"{}")), ..PlanSummary::new(facts, Digest::of(b"plan")) }
 }
 
 pub(crate) fn run_in(state: State, outcome: Option<PolicyOutcome>) -> Run {
@@ -96,7 +75,7 @@ pub(crate) fn run_in(state: State, outcome: Option<PolicyOutcome>) -> Run {
         cancel: None,
         plan: None,
         configuration_version: None,
-        error: None,
+        failure: None,
         logs: BTreeMap::new(),
         damaged: None,
         stall: None,
@@ -150,7 +129,7 @@ pub(crate) fn canceled_run() -> Run {
         cancel: Some(Cancel { by: "owner".into(), at: at(6), force_available_at: at(16), forced_at: None }),
         plan: Some(plan()),
         confirmed_by: Some("owner".into()),
-        error: Some("terraform apply was interrupted".into()),
+        failure: Some("terraform apply was interrupted".to_owned().into()),
         ..run_in(State::Canceled(Stage::Apply), None)
     };
     let keys = [

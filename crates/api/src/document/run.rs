@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use lifecycle::PlanOptions;
 use lifecycle::access::{Action, WorkspacePermissionSet};
+use lifecycle::evidence::AppliedCounts;
 use lifecycle::id::RunEventId;
 use lifecycle::{Consent, RunVariable, State, wire as status};
 use store::{Cancel, Run};
@@ -152,7 +153,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
         }),
         save_plan: run.facts.save_plan,
         source: super::source::of_run(&run.source).to_owned(),
-        terraform_version: run.plan.as_ref().map(|plan| plan.terraform_version.clone()),
+        terraform_version: run.plan.as_ref().map(|plan| plan.facts.terraform_version.clone()),
         trigger_reason: trigger_reason(run).into(),
         variables: run.options.variable_names.iter().map(variable).collect(),
         signalbox: RunExtension {
@@ -163,7 +164,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             standing: view.examined.standing(run, view.reader),
             waits_for: readiness.waits_for(),
             wait_reasons: view.examined.wait_reasons(run, view.workspace),
-            error: run.error.clone(),
+            error: run.error(),
             exclude_addrs: run.options.exclude_addrs.clone(),
             refresh_used: run.known_refresh(),
             commit: super::commit::of_run(run),
@@ -175,6 +176,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             is_undo: run.options.undoes.is_some(),
             change: run.options.change.map(|id| id.to_string()),
             plan_counts: plan_counts(run),
+            plan_facts: run.plan_facts().cloned().map(Box::new),
         },
     }
 }
@@ -195,22 +197,17 @@ fn trigger_reason(run: &Run) -> &'static str {
 
 /// The counts of the run's plan, if it has one.
 pub(crate) fn plan_counts(run: &Run) -> Option<wire::PlanCounts> {
-    let plan = run.plan.as_ref()?;
-    let review::Counts { imports, additions, changes, destructions, forgets, moves } = plan.counts();
+    let facts = run.plan_facts()?;
     Some(wire::PlanCounts {
-        destroy: destructions,
-        forget: forgets,
-        change: changes,
-        add: additions,
-        import: imports,
-        r#move: moves,
-        outputs_only: plan.changes_only_outputs(),
+        outputs_only: facts.changes_only_outputs(),
+        ..AppliedCounts::from(facts.counts).into()
     })
 }
 
 /// Returns whether the plan has finished with changes.
 pub(crate) fn has_changes(run: &Run) -> bool {
-    status::plan_status(run.state) == "finished" && run.plan.as_ref().is_some_and(|plan| plan.has_changes)
+    status::plan_status(run.state) == "finished"
+        && run.plan.as_ref().is_some_and(|plan| plan.facts.has_changes)
 }
 
 /// Returns whether a run in this state has a meaningful position in the organization's queue.

@@ -65,23 +65,21 @@ pub(crate) fn timeline(
 
 /// Converts a standalone comment, or the record of a decision that changed no state, to a timeline entry.
 pub(crate) fn from_comment(comment: &Object<Comment>, run: RunId) -> TimelineEntry {
-    let Comment { by, body, kind } = &comment.data;
-    let action = match kind {
+    let Comment { by, decision, .. } = &comment.data;
+    let action = match comment.data.kind() {
         None => RunEventAttributes::COMMENTED,
         Some(NoteKind::Approval) => RunEventAttributes::APPROVED,
         Some(NoteKind::Withdrawal) => RunEventAttributes::WITHDRAWN,
         Some(NoteKind::Override) => RunEventAttributes::OVERRIDDEN,
     };
-    let (deed, text) = match action {
-        RunEventAttributes::COMMENTED => ("commented".to_owned(), Some(body.as_str())),
-        _ => decision(body),
-    };
+    let deed =
+        decision.as_ref().map_or_else(|| "commented".to_owned(), |decision| uncapitalized(&decision.deed));
     let attributes = RunEventAttributes {
         action: action.into(),
         description: format!("{by} {deed}"),
         created_at: comment.created_at,
     };
-    let said = text.map(|text| CommentAttributes {
+    let said = comment.data.text().map(|text| CommentAttributes {
         body: text.to_owned(),
         created_by: Some(by.clone()),
         created_at: Some(comment.created_at),
@@ -89,14 +87,9 @@ pub(crate) fn from_comment(comment: &Object<Comment>, run: RunId) -> TimelineEnt
     timeline_entry(comment.id.sibling(), run, attributes, Some(by), said)
 }
 
-/// Splits a decision's record, `Did this.` or `Did this: COMMENT`, into `did this` and the user's comment.
-fn decision(body: &str) -> (String, Option<&str>) {
-    let (deed, comment) = match body.split_once(": ") {
-        Some((deed, comment)) => (deed, Some(comment)),
-        None => (body.trim_end_matches('.'), None),
-    };
+fn uncapitalized(deed: &str) -> String {
     let mut letters = deed.chars();
-    (letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect(), comment)
+    letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect()
 }
 
 fn timeline_entry(

@@ -13,10 +13,10 @@ use super::{policy_check, run};
 
 const fn counts(plan: &PlanSummary) -> ResourceCounts {
     ResourceCounts {
-        additions: Some(plan.additions),
-        changes: Some(plan.changes),
-        destructions: Some(plan.destructions),
-        imports: Some(plan.imports),
+        additions: Some(plan.facts.counts.additions),
+        changes: Some(plan.facts.counts.changes),
+        destructions: Some(plan.facts.counts.destructions),
+        imports: Some(plan.facts.counts.imports),
     }
 }
 

@@ -190,7 +190,7 @@ pub(super) fn document(user: &User, run: &Run, workspace: &Workspace, readiness:
         run: run.id.to_string(),
         workspace: workspace.name.clone(),
         message: run.options.message.clone(),
-        plan: run.plan.as_ref().map(store::PlanSummary::in_one_line).unwrap_or_default(),
+        plan: run.plan_facts().map(lifecycle::PlanFacts::in_one_line).unwrap_or_default(),
         change: run.options.change.map(|id| id.to_string()),
         confirmed_by: run.approvals().confirmations.iter().map(|one| one.by.clone()).collect(),
         rules: rules.collect(),

@@ -2,19 +2,17 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use engine::{Diagnostic, Refusal, RunRequest};
+use engine::{Refusal, RunRequest};
 use lifecycle::PlanOptions;
 use store::RunOptions;
 use watcher::{Edit, Preflight, PreflightRun, Selection, Skipped, WorkingTree};
 use wire::{
-    CommitQuery, EditedFile, FileMode, KnownCommits, PlanError, QueuedPlan, QueuedPlans, SkippedWorkspace,
+    CommitQuery, EditedFile, FileMode, KnownCommits, QueuedPlan, QueuedPlans, SkippedWorkspace,
     WorkingTreePlan,
 };
 
 use crate::jsonapi::{ApiError, Result};
-use crate::operation::{
-    Action, AuthorizedRequest, InOrganization, OnRun, Operation, Plain, Visible, WorkingTreeBody, get, post,
-};
+use crate::operation::{AuthorizedRequest, InOrganization, Operation, Plain, Visible, WorkingTreeBody, post};
 
 /// Each remote is compared with each repository, and each name with each workspace.
 const MAX_REMOTES: usize = 100;
@@ -31,9 +29,6 @@ pub(super) fn operations() -> Vec<Operation> {
             .summary("Plans a working tree like a pull request, with a permission check for each workspace.")
             .conflicts()
             .to(plan),
-        get("/api/signalbox/v1/runs/{run}/plan-errors", Action::Read)
-            .summary("Lists the errors in a plan's log, with their locations.")
-            .to(errors),
     ]
 }
 
@@ -72,12 +67,6 @@ async fn plan(on: InOrganization, request: AuthorizedRequest<WorkingTreeBody>) -
         skipped: skipped.into_iter().map(skip).collect(),
         notes,
     }))
-}
-
-async fn errors(on: OnRun, _: AuthorizedRequest) -> Result<Plain<Vec<PlanError>>> {
-    let found = on.reader.api.engine().plan_errors(&on.run).await?;
-    let error = |Diagnostic { summary, detail, location, .. }| PlanError { summary, detail, location };
-    Ok(Plain(found.into_iter().map(error).collect()))
 }
 
 fn selection(asked: &WorkingTreePlan) -> Selection {

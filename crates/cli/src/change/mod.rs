@@ -1,6 +1,7 @@
 //! `signalbox change …`.
 
 pub mod decide;
+pub(crate) mod errors;
 pub mod follow;
 mod recover;
 pub mod show;

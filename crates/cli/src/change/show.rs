@@ -4,6 +4,7 @@ use client::PlanFingerprint;
 use jiff::Timestamp;
 use wire::{ChangeCause, ChangeReview, ChangeRun, ChangeSummary, Offer, Turn};
 
+use super::errors;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::json_output::snake_case;
@@ -57,6 +58,10 @@ pub(crate) fn print(
     if output.json {
         let mut document = snake_case(change);
         document["shown"] = shown.into();
+        let locate = |run: &ChangeRun, file: &str| {
+            errors::in_repository(run.errors.as_ref()?.directory.as_ref()?, file)
+        };
+        document["errors"] = serde_json::json!(errors::of(change, locate));
         return output.document(&document, is_followed);
     }
     if change.runs.is_empty() {

@@ -16,7 +16,7 @@ use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
 use super::super::next_steps::next_steps;
 use super::super::{progress, terminal};
-use super::first_plan::FirstPlanNotice;
+use super::first_plan::{self, FirstPlanNotice};
 use super::log_order::{LogOrder, Next};
 use super::prompt::{Decision, Input, LineReader, Question};
 use super::{Options, PromptMode, View, connection_lost_message};
@@ -157,8 +157,9 @@ impl<'a> Driver<'a> {
             }
         }
         let next = self.log_order.next(&run);
-        // The run has gone on without a step that would have had the warning.
-        if matches!(next, Next::Log(Stage::Apply) | Next::Done) {
+        let holds_other_warning = run.signalbox.plan_facts.is_some() && !first_plan::ends_log_of(&run);
+        // The run may have gone on without a step that would have had the warning.
+        if holds_other_warning || matches!(next, Next::Log(Stage::Apply) | Next::Done) {
             show_plan_log(&self.notice.take(), view)?;
         }
         match next {

@@ -2,10 +2,11 @@
 //!
 //! The daemon writes it for the Terraform CLI, which shows only the log. A follower gets it with the run's next step.
 
-use lifecycle::confirmation::Reason;
+use client::Run;
+use lifecycle::catalog::{BlockerKind, ReasonKind};
 
-/// How the line starts.
-const START: &[u8] = b"Warning: this plan needs confirmation, because ";
+/// How every warning starts.
+const START: &[u8] = b"Warning: ";
 /// A longer line is not the daemon's.
 const MAX_LINE_BYTES: usize = 16 * 1024;
 
@@ -46,11 +47,15 @@ impl FirstPlanNotice {
     }
 }
 
+/// Whether the run's log ends with the warning about a first plan. The warning about a freeze would follow it.
+pub(super) fn ends_log_of(run: &Run) -> bool {
+    let first_plan = ReasonKind::FirstPlan.description().code;
+    run.signalbox.wait_reasons.iter().any(|reason| reason.code == first_plan)
+        && run.wait_reason(BlockerKind::Freeze).is_none()
+}
+
 fn may_be_warning(line: &[u8]) -> bool {
     match line.strip_prefix(START) {
-        Some(rest) if rest.ends_with(b"\n") => {
-            String::from_utf8_lossy(rest).contains(&Reason::FirstPlan.to_string())
-        }
         Some(_) => line.len() <= MAX_LINE_BYTES,
         None => START.starts_with(line),
     }
@@ -83,12 +88,9 @@ mod tests {
 
     #[test]
     fn everything_else_is_shown() {
-        for log in [
-            &format!("{WARNING}more\n"),
-            &format!("echo {WARNING}"),
-            "Warning: this plan needs confirmation, because auto-apply is off.\n",
-            "Warning: deprecated\nWarning: this",
-        ] {
+        for log in
+            [&format!("{WARNING}more\n"), &format!("echo {WARNING}"), "Warning: deprecated\nWarning: this"]
+        {
             assert_eq!(filtered(log), [log, ""]);
         }
     }

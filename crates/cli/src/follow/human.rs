@@ -78,7 +78,7 @@ impl Human {
     /// Prints the commands that act on a run. Its log is being followed already.
     fn note_commands(&mut self, run: &Run) {
         let mut steps = next_steps(run);
-        steps.retain(|step| !step.command.starts_with("signalbox logs"));
+        steps.retain(|step| !step.shows_log);
         for line in next_steps::commands(&steps, self.output.notes) {
             self.note(&format!("  {line}"));
         }

@@ -1,7 +1,6 @@
 //! `signalbox plan`: plans the working tree on the daemon (docs/guides/plan-your-edits.md).
 
 mod edits;
-mod errors;
 mod generated;
 mod git;
 mod headline;
@@ -19,7 +18,7 @@ use wire::{ChangeRun, QueuedPlans, WorkingTreePlan};
 use self::edits::Edits;
 use self::tree::Tree;
 use crate::args::plan::PlanArgs;
-use crate::change::{follow, show};
+use crate::change::{errors, follow, show};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::json_output::snake_case;
@@ -173,7 +172,10 @@ async fn review(
         return Ok(followed);
     }
     let change = show::fetch(id, view, context).await?;
-    let errors = errors::of(&change, queued, &tree.root, context).await?;
+    let errors = errors::of(&change, |run, file| {
+        let plan = queued.plans.iter().find(|plan| plan.workspace == run.workspace)?;
+        errors::in_repository(&plan.directory, file).filter(|file| tree.root.join(file).is_file())
+    });
     let reports = rehearsal::reports(&args.rehearsal, queued, context).await?;
     if output.json {
         let mut document = snake_case(&change);

@@ -82,10 +82,10 @@ impl RunReport {
         }
         let mut steps = next_steps(run);
         if !verbose && (!run.wait_reasons().is_empty() || !self.details.overrides.is_empty()) {
-            steps.push(Step {
-                command: format!("signalbox run show {} --verbose", run.id),
-                description: "see why, and the overrides",
-            });
+            steps.push(Step::new(
+                format!("signalbox run show {} --verbose", run.id),
+                "see why, and the overrides",
+            ));
         }
         // The status and the error already say how a run ended.
         let step = run.next_step();

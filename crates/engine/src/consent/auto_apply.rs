@@ -31,7 +31,7 @@ impl Context {
         run: &Run,
         plan: &PlanSummary,
     ) -> Result<Option<String>, store::Error> {
-        if run.facts.plan_only || !plan.has_changes {
+        if run.facts.plan_only || !plan.facts.has_changes {
             return Ok(None);
         }
         let workspace = self.store.workspace(run.workspace).await?;

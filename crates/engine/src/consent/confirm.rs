@@ -95,8 +95,13 @@ impl Engine {
         action: &str,
         text: Option<&str>,
     ) -> Object<Comment> {
-        let body = text.map_or_else(|| format!("{action}."), |text| format!("{action}: {text}"));
-        let comment = Comment { by: caller.name(), body, kind };
+        let body = match (kind, text) {
+            (Some(_), text) => text.unwrap_or_default().to_owned(),
+            (None, Some(text)) => format!("{action}: {text}"),
+            (None, None) => format!("{action}."),
+        };
+        let decision = kind.map(|kind| store::NotedDecision { kind, deed: action.to_owned() });
+        let comment = Comment { by: caller.name(), body, decision };
         Object::new(workspace.organization, run.id, None, comment, self.now())
     }
 }

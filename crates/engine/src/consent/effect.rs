@@ -20,7 +20,7 @@ pub(super) struct Effect {
 pub(super) fn of(run: &Run, readiness: &Readiness, user: &str, obstacle: Obstacle) -> Effect {
     let own = readiness.blockers.iter().filter(|one| Obstacle::of(one) == Some(obstacle));
     let blockers = Vec::from_iter(own.map(ToString::to_string)).join("; and for ");
-    let plan = run.plan.as_ref().map(store::PlanSummary::in_one_line).unwrap_or_default();
+    let plan = run.plan_facts().map(lifecycle::PlanFacts::in_one_line).unwrap_or_default();
     let said = |words: String| Effect { words, applies: false, confirms: false };
     let confirming = |waits: &str| {
         let state = run.state;

@@ -30,7 +30,7 @@ pub(crate) async fn approvals_of(
 ) -> Result<(Approvals, Option<Object<Comment>>), store::Error> {
     let mut approvals = Approvals::default();
     let is_covered = rules_of(&context.authorizer(), workspace).next().is_some();
-    let can_be_applied = !run.facts.plan_only && (plan.has_changes || run.facts.allow_empty_apply);
+    let can_be_applied = !run.facts.plan_only && (plan.facts.has_changes || run.facts.allow_empty_apply);
     if let Some(basis) = plan.basis.as_deref().filter(|_| can_be_applied) {
         if is_covered {
             let code = Code { configuration, follows: basis.follows.as_deref() };
@@ -46,7 +46,7 @@ pub(crate) async fn approvals_of(
         return Ok((approvals, None));
     };
     let before = runs_before(context, run).await?;
-    if plan.has_changes {
+    if plan.facts.has_changes {
         approvals.reviews = reviews::of(context, run, workspace, plan).await?;
     }
     if run.facts.cause.is_automatic() {
@@ -86,7 +86,7 @@ pub(crate) async fn approvals_of(
             earlier.id,
             text::listed(&names, "and")
         );
-        let comment = Comment { by: DAEMON.to_owned(), body, kind: None };
+        let comment = Comment { by: DAEMON.to_owned(), body, decision: None };
         Object::new(workspace.organization, run.id, None, comment, context.now())
     });
     Ok((approvals, note))
@@ -181,7 +181,7 @@ pub(super) async fn successor(context: &Context, run: &Run) -> Result<Option<Run
 async fn withdrawn_after_end(context: &Context, run: &Run) -> Result<Vec<String>, store::Error> {
     let mut notes = context.store.all_matching::<Comment>(&ObjectFilter::within(run.id)).await?;
     notes.retain(|note| {
-        note.data.kind == Some(NoteKind::Withdrawal) && note.created_at >= run.state_changed_at
+        note.data.kind() == Some(NoteKind::Withdrawal) && note.created_at >= run.state_changed_at
     });
     Ok(notes.into_iter().map(|note| note.data.by).collect())
 }

@@ -166,7 +166,7 @@ async fn has_withdrawn(
     let is_unapplied = |other: &&Run| !other.facts.plan_only && other.state != State::Applied;
     for other in newest.iter().filter(is_unapplied).filter(|other| other.plan.is_some()) {
         let notes = context.store.all_matching::<Comment>(&ObjectFilter::within(other.id)).await?;
-        let mut withdrawals = notes.iter().filter(|note| note.data.kind == Some(NoteKind::Withdrawal));
+        let mut withdrawals = notes.iter().filter(|note| note.data.kind() == Some(NoteKind::Withdrawal));
         if withdrawals.any(|note| note.data.by == user && note.created_at >= since) {
             return Ok(true);
         }
@@ -202,7 +202,7 @@ impl Context {
                 text::listed(&Vec::from_iter(review.numbers.iter().map(|one| format!("#{one}"))), "and");
             let body =
                 format!("The review of {} on pull request {numbers} counts as an approval.", review.name());
-            let note = Comment { by: DAEMON.to_owned(), body, kind: None };
+            let note = Comment { by: DAEMON.to_owned(), body, decision: None };
             let note = Object::new(workspace.organization, run.id, None, note, self.now());
             let write = Box::pin(self.store_reviews(run, &reviews, vec![note]));
             changed = store::audited(audit_event(run, review), write).await.0?;

@@ -28,7 +28,6 @@ use crate::logs::log;
 use crate::stage::{self, Conclusion, Job};
 use crate::state::printed;
 use crate::{check_results, fault, run_tasks};
-use lifecycle::StageError;
 use runner::RunDir;
 
 /// How a run is driven.
@@ -210,7 +209,13 @@ impl Driver {
             Some(why) => run_tasks::failure_log(&self.context, stage, why).await?,
             None => None,
         };
-        self.record(run, event, why, RunUpdate { error, log, ..RunUpdate::default() }).await
+        self.record(
+            run,
+            event,
+            why,
+            RunUpdate { failure: error.map(Into::into), log, ..RunUpdate::default() },
+        )
+        .await
     }
 
     /// Reconciles the stage's execution with the requested action, and concludes the stage once it ends.
@@ -319,9 +324,7 @@ impl Driver {
         };
         let log = if is_log_due { log::persist(context, run, stage).await } else { log };
         let log = match log {
-            Err(StageError::Transient(why)) if self.mode == Mode::Normal => {
-                return Err(StageError::Transient(why).into());
-            }
+            Err(error) if error.is_transient() && self.mode == Mode::Normal => return Err(error.into()),
             // The log stays in the run directory.
             Err(error) => {
                 tracing::error!(%error, "the log of the stage can't be stored");

@@ -97,7 +97,9 @@ pub(crate) async fn persist(
 }
 
 /// The log of a stage that never started. Terraform drops the first three lines of an apply log.
-pub(crate) const NOT_STARTED: &str = "Terraform was not started.\n\n";
+pub(crate) fn not_started() -> String {
+    format!("{}\n\n", diagnostics::mark::NEVER_LAUNCHED)
+}
 
 /// Appends an error or a warning to the log of a plan or an apply: a terraform client shows only the log. The run's record has it
 /// too, so a log that cannot be extended is returned unchanged.
@@ -114,7 +116,7 @@ pub(crate) async fn with_message(
             _ if stage == Stage::PolicyCheck => return None,
             Some((_, digest)) if blobs.open(digest).await.ok()?.len() > MAX_COPIED => return None,
             Some((_, digest)) => blobs.read(digest).await.ok()?,
-            None => NOT_STARTED.into(),
+            None => not_started().into(),
         };
         bytes.extend(format!("\n{}\n", text::escaped(message)).bytes());
         Some((stage, blobs.put_bytes(bytes).await.ok()?.digest))

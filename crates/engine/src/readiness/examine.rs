@@ -428,9 +428,7 @@ impl Context {
         PlanSnapshot {
             basis: plan.basis.as_deref().cloned(),
             planned: run.planned(plan.basis.as_deref()),
-            creates: plan.additions,
-            destroys_any: plan.destructions > 0,
-            destroys_all: plan.destroys_all,
+            facts: plan.facts.clone(),
             review: plan.reviewed.as_ref().map(|one| Review {
                 number: one.pull_request.number,
                 matches: one.matches(),

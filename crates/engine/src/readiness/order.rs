@@ -160,7 +160,7 @@ impl Context {
         // A person who confirms sees what the plan destroys.
         let is_unchecked = |one: &&Planned<'_>| {
             one.plan.claim_warnings.is_none()
-                && one.plan.destructions > 0
+                && one.plan.facts.counts.destructions > 0
                 && one.run.facts.consent != Consent::None
         };
         let unchecked = || Claim { ground: Ground::BeforeUpgrade, workspace: None, addresses: Vec::new() };

@@ -46,7 +46,7 @@ impl Context {
         }
         // Without its snapshot, the run's apply fails.
         let Some(compared) = self.compared(run, workspace).await? else { return Ok(StampChanges::default()) };
-        let mut then = compared.then.clone().with_version(&plan.terraform_version);
+        let mut then = compared.then.clone().with_version(&plan.facts.terraform_version);
         let mut now =
             compared.now.clone().with_version(&self.next_version(run, plan, &compared, lookups).await);
         let checked = plan.basis.as_ref().and_then(|basis| basis.policy_sets.clone());
@@ -183,13 +183,13 @@ impl Context {
             lookups.engines.insert(compared.engine.clone(), binary.and_then(|binary| binary.version));
         }
         let found = lookups.engines.get(&compared.engine).filter(|_| !run.facts.on_agent).cloned().flatten();
-        let planned = Version::parse(&plan.terraform_version).ok();
+        let planned = Version::parse(&plan.facts.terraform_version).ok();
         match (found, &compared.engine.terraform_version) {
             (Some(version), _) if Some(&version) != compared.reported_version.as_ref() => version,
             (None, Some(wanted)) if planned.is_some_and(|planned| !wanted.allows(&planned)) => {
                 wanted.to_string()
             }
-            _ => plan.terraform_version.clone(),
+            _ => plan.facts.terraform_version.clone(),
         }
     }
 }

@@ -97,7 +97,7 @@ pub(crate) async fn restore_all(store: &Store, data_dir: &Path) -> Result<(), st
         let files = files.remove(&run.id).unwrap_or_default();
         async move {
             match restore(store, data_dir, &run, &files).await {
-                Err(StageError::Transient(why)) => {
+                Err(why) if why.is_transient() => {
                     Err(store::Error::Refused(format!("cannot restore the files of {}: {why}", run.id)))
                 }
                 // The run ends with an error when it needs the file.

@@ -169,7 +169,7 @@ pub(crate) async fn failure_log(
         TaskStage::PreApply => lifecycle::Stage::Apply,
         TaskStage::PostPlan | TaskStage::PostApply => return Ok(None),
     };
-    let log = format!("{}\nError: {}\n", crate::logs::log::NOT_STARTED, text::escaped(why));
+    let log = format!("{}\nError: {}\n", crate::logs::log::not_started(), text::escaped(why));
     Ok(Some((kept_back, context.store.blobs().put_bytes(log).await?.digest)))
 }
 

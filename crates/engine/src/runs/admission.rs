@@ -70,7 +70,7 @@ impl Context {
                 _ => ending.to_string(),
             });
             let update = RunUpdate {
-                error,
+                failure: error.map(Into::into),
                 approvals: Vec::from_iter(repeat.map(Change::Repeat)),
                 ..RunUpdate::default()
             };

@@ -246,11 +246,9 @@ impl Draft<'_> {
         restrict_for_pull_request(&mut self.settings, config);
         let plan =
             self.context.store.runs_with(&[original]).await?.remove(&original).and_then(|run| run.plan);
-        let has_same_engine = self
-            .request
-            .terraform_version
-            .as_ref()
-            .is_none_or(|version| plan.is_some_and(|plan| version.to_string() == plan.terraform_version));
+        let has_same_engine = self.request.terraform_version.as_ref().is_none_or(|version| {
+            plan.is_some_and(|plan| version.to_string() == plan.facts.terraform_version)
+        });
         if self.is_plain(refresh) && has_same_engine && proposal != Some(Proposal::Deleted) {
             let retried = Retried {
                 run: self.asked.id,

@@ -195,7 +195,10 @@ impl Context {
         since.sort_by_key(|other| other.state_changed_at);
         let readdresses = |run: &&Run| {
             run.has_launched_apply()
-                && run.plan.as_ref().is_some_and(|plan| plan.counts().moves + plan.imports > 0)
+                && run
+                    .plan
+                    .as_ref()
+                    .is_some_and(|plan| plan.facts.counts.moves + plan.facts.counts.imports > 0)
         };
         let mut applied = Vec::new();
         for other in since.into_iter().filter(readdresses) {
@@ -239,8 +242,9 @@ impl Engine {
         let first_apply =
             history.runs.values().filter(|other| other.seq >= run.seq).min_by_key(|other| other.seq);
         let began_empty = first_apply.and_then(Run::basis).is_some_and(|basis| !basis.state.has_resources);
-        let has_imported =
-            |other: &Run| other.seq >= run.seq && other.plan.as_ref().is_some_and(|plan| plan.imports > 0);
+        let has_imported = |other: &Run| {
+            other.seq >= run.seq && other.plan.as_ref().is_some_and(|plan| plan.facts.counts.imports > 0)
+        };
         let undone = match undo::of(&own, &history.past, began_empty) {
             Ok(undone) => undone,
             Err(LeftOut::Created) if history.runs.values().any(has_imported) => {

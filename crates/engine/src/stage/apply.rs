@@ -2,18 +2,18 @@
 
 use lifecycle::baseline::ApplyEffect;
 
-use lifecycle::{ApplyOutcome, Event, StageError};
+use lifecycle::{ApplyOutcome, Event, Failure, Stage, StageError};
 use runner::run_files::read_json;
 use runner::{Ended, RunDir};
 use source_fetch::{DetectedStorage, FetchReport};
-use store::{FAILED_HOOK, Lock, Run, RunUpdate};
+use store::{Lock, Run, RunUpdate};
 
-use super::conclusion::{Conclusion, detailed_reason};
-use super::verify;
+use super::conclusion::Conclusion;
+use super::{failure, verify};
 use crate::context::Context;
 use crate::run_data::job_result::undelivered;
 use crate::state::check::{After, End};
-use crate::state::collect::{self, ApplyStorage, Collected};
+use crate::state::collect::{self, ApplyStorage, Collected, Recovery};
 use crate::state::outputs;
 
 /// Concludes an apply from the executor's result and the state files it salvaged. Other files in the run directory
@@ -32,7 +32,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     let storage = keeper(report.as_ref());
     let kept = collect::collect(context, run, &storage, ended.salvaged()).await?;
     if ended.never_ran() {
-        return Ok(conclusion(context, run, ended, None, None).await);
+        return Ok(conclusion(context, run, ended, Failure::default(), None).await);
     }
     let checkpoint = match kept {
         Collected::Nothing | Collected::NeedsRecovery(_) => collect::store_checkpoint(context, run).await?,
@@ -68,27 +68,34 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     if is_rescued {
         warning = Some("terraform could only print its state, which was stored from the log");
     }
-    let trouble = kept.into_recovery_message().map(|trouble| format!("{trouble} (on {})", context.machine())).or_else(|| {
-    findings.discrepancy.map(|problem| {
-let push = if matches!(storage, ApplyStorage::Backend(_)) { "terraform" } else { "signalbox" };
-            format!(
+    let machine = context.machine();
+    let trouble = match (kept.into_recovery(), findings.discrepancy) {
+        (Some(Recovery { message, saved }), _) => {
+            Some(Recovery { message: format!("{message} (on {machine})"), saved })
+        }
+        (None, Some(problem)) => {
+            let push = if matches!(storage, ApplyStorage::Backend(_)) { "terraform" } else { "signalbox" };
+            let work = run_dir.work();
+            Some(Recovery::from(format!(
                 "{problem}: check which resources exist, import or remove them or repair the state with {push} state push, \
-                 then unlock the workspace. Otherwise the next run may create duplicates. The working directory is saved in {} on {}", run_dir.work().display(), context.machine()
-            )
-        }) });
+                 then unlock the workspace. Otherwise the next run may create duplicates. The working directory is saved in {} on {machine}",
+                work.display()
+            )))
+        }
+        (None, None) => None,
+    };
     let is_complete = end != End::Killed && trouble.is_none() && !is_rescued;
     let effect = ApplyEffect { state, created_resources: findings.created_resources, is_complete };
     if trouble.is_some() {
         lock_for_recovery(context, run, &run_dir).await?;
     }
-    let hook = ended.failed_after_apply().map(|hook| [FAILED_HOOK.0, hook, FAILED_HOOK.1].concat());
-    let notes = trouble
-        .into_iter()
-        .chain(checkpoint)
-        .chain(findings.in_progress.filter(|_| !is_complete))
-        .chain(warning.map(str::to_owned))
-        .chain(hook)
-        .reduce(|first, second| first + "\n" + &second);
+    let mut notes =
+        Failure { failed_hook: ended.failed_after_apply().map(str::to_owned), ..Failure::default() };
+    for recovery in trouble.into_iter().chain(checkpoint) {
+        recovery.add_to(&mut notes);
+    }
+    notes.messages.extend(findings.in_progress.filter(|_| !is_complete));
+    notes.messages.extend(warning.map(str::to_owned));
     Ok(conclusion(context, run, ended, notes, Some(effect)).await)
 }
 
@@ -103,7 +110,7 @@ pub(super) async fn give_up(
     let run_dir = RunDir::new(&context.data_dir, run.id);
     lock_for_recovery(context, run, &run_dir).await?;
     let machine = context.machine();
-    let mut notes = vec![match undelivered(&context.store, run.id).await? {
+    let mut notes = Failure::from(match undelivered(&context.store, run.id).await? {
         Some(directory) => format!(
             "the workspace is locked, because the apply's state has not arrived. It is stored if the agent delivers it. Otherwise \
          check which resources exist, look for the state in {directory}, repair it with `signalbox state push`, then unlock the \
@@ -119,29 +126,35 @@ pub(super) async fn give_up(
          then unlock the workspace",
             run_dir.work().display()
         ),
-    }];
+    });
     if matches!(ended, Ended::Unknown(_)) {
-        match fall_back_to_checkpoint(context, run).await {
+        match fall_back_to_checkpoint(context, run, &mut notes).await {
             Err(StageError::Permanent(why)) => {
-                notes.push(format!("its checkpoint and log could not be examined: {why}"))
+                notes.messages.push(format!("its checkpoint and log could not be examined: {why}"))
             }
-            found => notes.extend(found?),
+            stored => stored?,
         }
     }
-    Ok(conclusion(context, run, ended, Some(notes.join("\n")), Some(ApplyEffect::default())).await)
+    Ok(conclusion(context, run, ended, notes, Some(ApplyEffect::default())).await)
 }
 
-/// Stores the last checkpoint, and describes what it may lack.
-async fn fall_back_to_checkpoint(context: &Context, run: &Run) -> Result<Vec<String>, StageError> {
+/// Stores the last checkpoint, and notes what it may lack.
+async fn fall_back_to_checkpoint(
+    context: &Context,
+    run: &Run,
+    notes: &mut Failure,
+) -> Result<(), StageError> {
     let checkpoint = collect::store_checkpoint(context, run).await?;
     let after = match checkpoint {
-        Some(_) => {
+        Some(checkpoint) => {
+            checkpoint.add_to(notes);
             verify::state_after(context, run, &ApplyStorage::Daemon, &Collected::Unchanged, None).await?
         }
         None => After::Unreadable,
     };
     let findings = verify::apply(context, run, End::Unknown, after).await?;
-    Ok([checkpoint, findings.discrepancy, findings.in_progress].into_iter().flatten().collect())
+    notes.messages.extend(findings.discrepancy.into_iter().chain(findings.in_progress));
+    Ok(())
 }
 
 /// Stores the state of an apply whose run ended without it. The workspace is locked again, if a user has unlocked it meanwhile.
@@ -162,11 +175,8 @@ pub(crate) async fn conclude_late(context: &Context, run: &Run, ended: &Ended) -
     };
     context.store.record_late_apply(run.id, lock("")).await?;
     let report = read_json::<FetchReport>(&run_dir.fetch_report())?;
-    match collect::collect(context, run, &keeper(report.as_ref()), ended.salvaged())
-        .await?
-        .into_recovery_message()
-    {
-        Some(trouble) => {
+    match collect::collect(context, run, &keeper(report.as_ref()), ended.salvaged()).await?.into_recovery() {
+        Some(Recovery { message: trouble, .. }) => {
             tracing::error!(run = %run.id, "a late state was not stored as a state version: {trouble}");
             context.store.record_late_apply(run.id, lock(&format!(", and {trouble}"))).await?;
         }
@@ -175,23 +185,23 @@ pub(crate) async fn conclude_late(context: &Context, run: &Run, ended: &Ended) -
     Ok(())
 }
 
+/// `notes` has what became of the state and the hooks.
 async fn conclusion(
     context: &Context,
     run: &Run,
     ended: &Ended,
-    problem: Option<String>,
+    mut notes: Failure,
     apply: Option<ApplyEffect>,
 ) -> Conclusion {
     let outcome = if ended.failure().is_none() { ApplyOutcome::Succeeded } else { ApplyOutcome::Failed };
-    let reason = detailed_reason(ended, context, run).await;
-    // The plan may not have hashed them.
-    context
-        .runner
-        .suspect_providers(&RunDir::new(&context.data_dir, run.id), reason.as_deref().unwrap_or_default());
-    let words: Vec<String> = reason.into_iter().chain(problem).collect();
-    let why = (!words.is_empty()).then(|| words.join("\n"));
-    let update = RunUpdate { error: why.clone(), apply, ..RunUpdate::default() };
-    Conclusion { event: Event::ApplyEnded(outcome), why, update }
+    if let Some(Failure { step, messages, .. }) =
+        Box::pin(failure::of(context, run, Stage::Apply, ended)).await
+    {
+        notes.step = step;
+        notes.messages.splice(..0, messages);
+    }
+    let update = RunUpdate { failure: notes.unless_empty(), apply, ..RunUpdate::default() };
+    Conclusion::of(Event::ApplyEnded(outcome), update)
 }
 
 /// Locks the workspace and preserves the working directory. Otherwise the next run could create duplicate resources.

@@ -31,9 +31,9 @@ pub(super) async fn of(
 
 fn of_engine(applied: &PlanSummary, plan: &PlanSummary) -> Option<[String; 3]> {
     // An earlier release did not record the engine.
-    let engines = applied.engine.or(plan.engine).zip(plan.engine)?;
-    let old = format!("{} {}", engines.0.title(), applied.terraform_version);
-    let new = format!("{} {}", engines.1.title(), plan.terraform_version);
+    let engines = applied.facts.engine.or(plan.facts.engine).zip(plan.facts.engine)?;
+    let old = format!("{} {}", engines.0.title(), applied.facts.terraform_version);
+    let new = format!("{} {}", engines.1.title(), plan.facts.terraform_version);
     (old != new).then(|| ["engine".to_owned(), old, new])
 }
 

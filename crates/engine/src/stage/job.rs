@@ -150,7 +150,7 @@ pub(crate) async fn apply(
     }
     let apply = Apply {
         plan_digest: plan.plan_digest.to_string(),
-        engine_version: plan.terraform_version.clone(),
+        engine_version: plan.facts.terraform_version.clone(),
         state_edit: run.options.state_edit.as_deref().cloned(),
         restore,
     };

@@ -11,7 +11,7 @@ pub(crate) mod checkouts;
 mod claims;
 mod conclusion;
 mod configuration;
-mod diagnostic;
+mod failure;
 mod handovers;
 mod inputs;
 pub(crate) mod job;
@@ -32,7 +32,6 @@ mod verify;
 
 pub(crate) use apply::conclude_late;
 pub(crate) use conclusion::{Conclusion, closing_message, failed};
-pub use diagnostic::Diagnostic;
 pub use policy_check::set_settings;
 pub(crate) use recover::recover_tokens;
 

@@ -4,25 +4,24 @@ use executor::{ExecutionResult, Outcome};
 use futures::future::try_join;
 use lifecycle::baseline::PolicySets;
 use lifecycle::readiness::HIDDEN;
-use lifecycle::{Event, Execution, PlanOutcome, Stage, StageError};
+use lifecycle::{Event, Execution, Failure, PlanOutcome, Stage, StageError};
 use review::Summary;
-use runner::steps::{FETCH, INSPECT_UNIT, INSTALL, PLAN, PREPARE_UNIT};
+use runner::steps::PLAN;
 use runner::{Ended, RunDir};
 use store::{Run, RunUpdate};
 
-use super::conclusion::{Conclusion, detailed_reason, reason};
+use super::conclusion::Conclusion;
 use super::configuration::store_configuration;
-use super::diagnostic::append_module_advice;
 use super::plan_files::{Plan, make_durable, read_plan};
 use super::reviewed;
 use super::{
-    ancestry, basis, changed_versions, claims, inputs, provenance, stale_states, state_encryption,
+    ancestry, basis, changed_versions, claims, failure, inputs, provenance, stale_states, state_encryption,
     upgrade_report, verify,
 };
 use crate::consent::merges;
 use crate::consent::of_plan::approvals_of;
 use crate::context::Context;
-use crate::logs::{log, secrets};
+use crate::logs::secrets;
 use crate::run_data::shared_files;
 
 /// Stores the fetched configuration, and either continues or fails the plan.
@@ -43,10 +42,9 @@ pub(super) async fn conclude_fetch(
         let update = RunUpdate { configuration_version, ..RunUpdate::default() };
         return Ok(Conclusion { event: Event::Fetched, why: None, update });
     }
-    let why = Box::pin(setup_error(context, run, ended)).await.or_else(|| reason(ended, run));
-    let update = RunUpdate { configuration_version, error: why.clone(), ..RunUpdate::default() };
-    let policies = false;
-    Ok(Conclusion { event: Event::PlanEnded { outcome: PlanOutcome::Failed, policies }, why, update })
+    let failure = Box::pin(failure::of(context, run, Stage::Plan, ended)).await;
+    let update = RunUpdate { configuration_version, failure, ..RunUpdate::default() };
+    Ok(Conclusion::of(Event::PlanEnded { outcome: PlanOutcome::Failed, policies: false }, update))
 }
 
 pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Result<Conclusion, StageError> {
@@ -70,29 +68,22 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     };
     let (configuration_version, mut plan) =
         try_join(store_configuration(context, run, workspace, &run_dir, ended.result()), keep_plan).await?;
-    let (mut outcome, mut why) = match (created, &plan) {
+    let (mut outcome, mut failure) = match (created, &plan) {
         // Its preview fails if it has no effect.
         (Some(_), Some(_)) if run.options.state_edit.is_some() => (PlanOutcome::Changes, None),
         (Some(result), Some(plan)) => outcome(result, &plan.file),
-        _ => match Box::pin(setup_error(context, run, ended)).await {
-            Some(refusal) => (PlanOutcome::Failed, Some(refusal)),
-            None => (PlanOutcome::Failed, detailed_reason(ended, context, run).await),
-        },
+        _ => (PlanOutcome::Failed, Box::pin(failure::of(context, run, Stage::Plan, ended)).await),
     };
     if let Some(result) = created.filter(|_| outcome == PlanOutcome::NoChanges)
         && Box::pin(state_encryption::needs_apply(context, run, result)).await?
     {
         outcome = PlanOutcome::Changes;
     }
-    if let Some(why) = &mut why {
-        context.runner.suspect_providers(&run_dir, why);
-        *why = Box::pin(append_module_advice(context, run, ended, std::mem::take(why))).await;
-    }
     if let Some(plan) = plan.as_ref().filter(|_| outcome == PlanOutcome::Changes)
         && let Some(json) = plan.summary(outcome).shown_json()
         && let Some(refusal) = Box::pin(context.check_undo_plan(run, &workspace.name, json)).await?
     {
-        (outcome, why) = (PlanOutcome::Failed, Some(refusal));
+        (outcome, failure) = (PlanOutcome::Failed, Some(refusal.into()));
     }
     let mut notes = Vec::new();
     let mut target = None;
@@ -103,7 +94,9 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
             verify::plan(context, run, workspace, outcome).await
         };
         match Box::pin(verified).await {
-            Err(StageError::Permanent(refusal)) => (outcome, why) = (PlanOutcome::Failed, Some(refusal)),
+            Err(StageError::Permanent(refusal)) => {
+                (outcome, failure) = (PlanOutcome::Failed, Some(refusal.into()))
+            }
             verified => target = verified?,
         }
     }
@@ -153,9 +146,9 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     if !run.entry().bypasses_queue {
         secrets::remember(context, run, plan.as_ref()).await?;
     }
-    let update = RunUpdate { configuration_version, plan, notes, error: why.clone(), ..RunUpdate::default() };
+    let update = RunUpdate { configuration_version, plan, notes, failure, ..RunUpdate::default() };
     let policies = !run.facts.cause.is_assessment() && context.authorizer().has_policies(workspace);
-    Ok(Conclusion { event: Event::PlanEnded { outcome, policies }, why, update })
+    Ok(Conclusion::of(Event::PlanEnded { outcome, policies }, update))
 }
 
 /// The plan that an `after_plan` hook has rejected, or that failed after generating configuration. It is only displayed, so the run
@@ -175,32 +168,15 @@ async fn rejected_plan(
     }
 }
 
-/// Reads a failed setup step's error message from the end of the masked log. It is only displayed: the exit status decides the
-/// outcome.
-async fn setup_error(context: &Context, run: &Run, ended: &Ended) -> Option<String> {
-    let steps = [FETCH, INSTALL, PREPARE_UNIT, INSPECT_UNIT, runner::steps::ASSUME_ROLE];
-    let prefixes = [source_fetch::ERROR_PREFIX, toolchain::INSTALL_ERROR_PREFIX, runner::terragrunt::REFUSAL];
-    match ended {
-        Ended::Finished(result) if matches!(&result.outcome, Outcome::Failed { step, .. } if steps.contains(&step.as_str())) =>
-        {
-            let tail = log::tail(context, run, Stage::Plan).await.ok()?;
-            let words =
-                tail.lines().rev().find(|line| prefixes.iter().any(|refusal| line.starts_with(refusal)))?;
-            Some(words.to_owned())
-        }
-        _ => None,
-    }
-}
-
 /// Derives a plan's outcome from its exit status, unless the plan file is marked as errored.
-fn outcome(result: &ExecutionResult, plan: &Summary) -> (PlanOutcome, Option<String>) {
+fn outcome(result: &ExecutionResult, plan: &Summary) -> (PlanOutcome, Option<Failure>) {
     if plan.errored {
         let why = "the plan file says that planning failed, so it can't be applied".to_owned();
-        return (PlanOutcome::Failed, Some(why));
+        return (PlanOutcome::Failed, Some(why.into()));
     }
     match result.step(PLAN).and_then(executor::StepResult::exit_code) {
         Some(0) => (PlanOutcome::NoChanges, None),
         Some(2) => (PlanOutcome::Changes, None),
-        other => (PlanOutcome::Failed, Some(format!("terraform plan ended with {other:?}"))),
+        other => (PlanOutcome::Failed, Some(format!("terraform plan ended with {other:?}").into())),
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use futures::future::{OptionFuture, try_join};
 use inventory::Components;
 use lifecycle::id::StateVersionId;
-use lifecycle::{PlanOutcome, Refresh, Stage};
+use lifecycle::{PlanFacts, PlanOutcome, Refresh, Stage};
 use review::{Summary, stored_diff};
 use store::{BlobStore, Digest, PlanSummary, Run};
 
@@ -42,16 +42,13 @@ struct Stored {
 
 impl Plan {
     pub(super) fn summary(&self, outcome: PlanOutcome) -> PlanSummary {
-        let counts = self.file.counts;
-        PlanSummary {
+        let facts = PlanFacts {
             has_changes: outcome == PlanOutcome::Changes,
-            additions: counts.additions,
-            changes: counts.changes,
-            destructions: counts.destructions,
-            imports: counts.imports,
-            forgets: Some(counts.forgets),
-            moves: Some(counts.moves),
-            plan_digest: self.stored.digest,
+            refresh: self.refresh,
+            engine: self.engine,
+            ..self.file.facts.clone()
+        };
+        PlanSummary {
             plan_excerpt: self.stored.excerpt,
             plan_json: Some(self.stored.json),
             masked_plan_json: self.masked_json,
@@ -60,17 +57,7 @@ impl Plan {
             state: self.state,
             generated_configuration: self.generated_configuration,
             plain_variables: self.plain_variables,
-            reviewed: None,
-            basis: None,
-            inputs: Vec::new(),
-            changed_outputs: Some(self.file.changed_outputs.clone()),
-            changed_versions: Vec::new(),
-            claim_warnings: Some(Vec::new()),
-            approvals: Box::default(),
-            destroys_all: self.file.destroys_all,
-            terraform_version: self.file.terraform_version.clone(),
-            engine: self.engine,
-            refresh: Some(self.refresh),
+            ..PlanSummary::new(facts, self.stored.digest)
         }
     }
 }

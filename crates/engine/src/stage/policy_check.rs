@@ -13,7 +13,7 @@ use runner::Ended;
 use serde_json::{Map, Value, json};
 use store::{Object, PolicyCheckRecord, PolicyCounts, Project, Run, RunUpdate, Settings, Source, Workspace};
 
-use super::conclusion::{Conclusion, failed, reason};
+use super::conclusion::{Conclusion, failed};
 use super::policy_sets;
 use crate::Engine;
 use crate::context::Context;
@@ -246,7 +246,7 @@ fn variables_input(settings: Option<&Settings>, run: &Run) -> Map<String, Value>
 pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Result<Conclusion, StageError> {
     if let Some(failure) = ended.failure() {
         let conclusion = failed(Stage::PolicyCheck, failure);
-        return Ok(match reason(ended, run) {
+        return Ok(match super::failure::message(ended, run) {
             Some(_) => conclusion,
             None => Conclusion { why: None, update: RunUpdate::default(), ..conclusion },
         });
@@ -284,7 +284,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
                 advisory_failed: report.counts.advisory_failed,
             },
         }),
-        error: (outcome == PolicyOutcome::HardFailed).then(|| why.clone()).flatten(),
+        failure: why.clone().filter(|_| outcome == PolicyOutcome::HardFailed).map(Into::into),
         ..RunUpdate::default()
     };
     Ok(Conclusion { event: Event::PolicyCheckEnded(outcome), why, update })

@@ -187,8 +187,8 @@ pub(super) async fn apply(
     let Some(plan) = run.plan.as_ref() else { return Ok(Findings::default()) };
     if matches!(after, After::NeverWritten)
         && end == End::Succeeded
-        && plan.has_changes
-        && plan.additions == 0
+        && plan.facts.has_changes
+        && plan.facts.counts.additions == 0
     {
         let discrepancy = Some("terraform reported changes and left no state".to_owned());
         return Ok(Findings { discrepancy, ..Findings::default() });

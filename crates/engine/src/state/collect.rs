@@ -11,11 +11,13 @@ use std::path::Path;
 
 use executor::Salvaged;
 use files::Found;
-use lifecycle::StageError;
 use lifecycle::id::StateVersionId;
+use lifecycle::{Failure, StageError};
 use runner::{ERRORED_STATE, REGULAR_STATE, RunDir, local_states, open_file};
 use source_fetch::DetectedStorage;
-use store::{AddStateError, NewStateVersion, ReadStateError, Run, StateStorage, StateVersion, Workspace};
+use store::{
+    AddStateError, Digest, NewStateVersion, ReadStateError, Run, StateStorage, StateVersion, Workspace,
+};
 
 use super::printed;
 use crate::context::Context;
@@ -40,8 +42,39 @@ pub(crate) enum Collected {
     Unchanged,
     /// The state version that this run created, possibly in an earlier attempt.
     Version(StateVersionId),
-    /// The state needs manual recovery. The message gives the cause and the file's location.
-    NeedsRecovery(String),
+    /// The state needs manual recovery.
+    NeedsRecovery(Recovery),
+}
+
+/// What a user must know about state files that became no state version.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Recovery {
+    /// The cause, and where the files are.
+    pub(crate) message: String,
+    /// The blobs that they are saved as.
+    pub(crate) saved: Vec<Digest>,
+}
+
+impl Recovery {
+    fn and(self, other: Self) -> Self {
+        Self {
+            message: format!("{}; {}", self.message, other.message),
+            saved: [self.saved, other.saved].concat(),
+        }
+    }
+
+    /// Adds its message and its blobs to a run's failure.
+    pub(crate) fn add_to(self, failure: &mut Failure) {
+        failure.messages.push(self.message);
+        failure.saved_states.extend(self.saved.iter().map(ToString::to_string));
+    }
+}
+
+/// A message about no blob.
+impl From<String> for Recovery {
+    fn from(message: String) -> Self {
+        Self { message, saved: Vec::new() }
+    }
 }
 
 impl Collected {
@@ -50,11 +83,11 @@ impl Collected {
         matches!(self, Self::NeedsRecovery(_))
     }
 
-    /// Returns the recovery message, if any.
-    pub(crate) fn into_recovery_message(self) -> Option<String> {
+    /// Returns what a user must know to recover it, if anything.
+    pub(crate) fn into_recovery(self) -> Option<Recovery> {
         match self {
             Self::Nothing | Self::Unchanged | Self::Version(_) => None,
-            Self::NeedsRecovery(words) => Some(words),
+            Self::NeedsRecovery(recovery) => Some(recovery),
         }
     }
 }
@@ -109,7 +142,7 @@ pub(crate) async fn collect(
     let mut kept = match (errored, regular) {
         (Collected::Nothing, regular) => regular,
         (Collected::NeedsRecovery(errored), Collected::NeedsRecovery(regular)) => {
-            Collected::NeedsRecovery(format!("{errored}; {regular}"))
+            Collected::NeedsRecovery(errored.and(regular))
         }
         (errored, _) => errored,
     };
@@ -119,22 +152,23 @@ pub(crate) async fn collect(
         if let Collected::NeedsRecovery(found) =
             store_file(context, run, path, Destination::Unexpected).await?
         {
-            kept = Collected::NeedsRecovery(
-                kept.into_recovery_message().into_iter().chain([found]).collect::<Vec<_>>().join("; "),
-            );
+            kept = Collected::NeedsRecovery(match kept.into_recovery() {
+                Some(earlier) => earlier.and(found),
+                None => found,
+            });
         }
     }
     Ok(kept)
 }
 
 /// Stores the last checkpoint of an apply whose final state is missing. Returns a note for the run's error, if there is one.
-pub(crate) async fn store_checkpoint(context: &Context, run: &Run) -> Result<Option<String>, StageError> {
+pub(crate) async fn store_checkpoint(context: &Context, run: &Run) -> Result<Option<Recovery>, StageError> {
     let path = context.runner.run_dir(run.id).checkpoint();
     Ok(match store_file(context, run, &path, Destination::Store).await? {
         Collected::Version(id) => {
-            Some(format!("the apply's last checkpoint is stored as {id}, and lacks any later change"))
+            Some(format!("the apply's last checkpoint is stored as {id}, and lacks any later change").into())
         }
-        other => other.into_recovery_message(),
+        other => other.into_recovery(),
     })
 }
 
@@ -161,10 +195,9 @@ async fn store_file(
         Ok(Found::File(file)) => file,
         Ok(Found::Nothing) => return Ok(Collected::Nothing),
         Ok(Found::Other(_)) => {
-            return Ok(Collected::NeedsRecovery(format!(
-                "{} is not a regular file, and was not stored",
-                stays.display()
-            )));
+            return Ok(Collected::NeedsRecovery(
+                format!("{} is not a regular file, and was not stored", stays.display()).into(),
+            ));
         }
         Err(error) => return Err(StageError::file("read", path, &error)),
     };
@@ -174,8 +207,9 @@ async fn store_file(
         // Terraform creates the file before it has anything to write, and may be killed in between.
         return Ok(Collected::Nothing);
     }
+    let saved = |message| Collected::NeedsRecovery(Recovery { message, saved: vec![blob.digest] });
     if matches!(place, Destination::Unexpected) {
-        return Ok(Collected::NeedsRecovery(format!(
+        return Ok(saved(format!(
             "the apply left an unexpected state file, which is saved as {} and as blob {}; check whether it has resources \
              that the workspace's state lacks, then unlock the workspace",
             stays.display(),
@@ -188,7 +222,7 @@ async fn store_file(
         Err(ReadStateError::Store(error)) => return Err(error.into()),
     };
     if let Destination::Backend(place) = place {
-        return Ok(Collected::NeedsRecovery(format!(
+        return Ok(saved(format!(
             "terraform could not write the state {place} and left it as {name}; it is saved as blob {}, and as {}. \
              Upload it with terraform state push, then unlock the workspace",
             blob.digest,
@@ -199,7 +233,7 @@ async fn store_file(
     let meta = match meta {
         Ok(meta) => meta,
         Err(error) => {
-            return Ok(Collected::NeedsRecovery(format!("{name} can't be read ({error}); {kept_as}")));
+            return Ok(saved(format!("{name} can't be read ({error}); {kept_as}")));
         }
     };
     let of = |version: StateVersion| match version.run {
@@ -218,7 +252,7 @@ async fn store_file(
                 return Ok(Collected::NeedsRecovery(format!(
                     "{name} is older than the state that terraform was given, so later changes are only in the \
                      current state; check the resources, then unlock the workspace"
-                )));
+                ).into()));
             }
             (found, _) => return Ok(found),
         }
@@ -236,12 +270,12 @@ async fn store_file(
     };
     match context.store.add_state_version(new).await {
         Ok(version) => Ok(of(version)),
-        Err(AddStateError::Conflict(conflict)) => Ok(Collected::NeedsRecovery(format!(
-            "{name} was not stored as a new state version: {conflict}; {kept_as}"
-        ))),
+        Err(AddStateError::Conflict(conflict)) => {
+            Ok(saved(format!("{name} was not stored as a new state version: {conflict}; {kept_as}")))
+        }
         Err(AddStateError::Store(error)) if error.is_transient() => Err(error.into()),
-        Err(AddStateError::Store(error)) => Ok(Collected::NeedsRecovery(format!(
-            "{name} could not be recorded as a new state version: {error}; {kept_as}"
-        ))),
+        Err(AddStateError::Store(error)) => {
+            Ok(saved(format!("{name} could not be recorded as a new state version: {error}; {kept_as}")))
+        }
     }
 }

@@ -88,7 +88,7 @@ pub async fn cancel_unfinished_runs(
             why: Some(words.clone()),
             at: now,
             update: RunUpdate {
-                error: Some(words),
+                failure: Some(words.into()),
                 force_cancel_from: Some(now),
                 intent: Intent::Displacement,
                 ..RunUpdate::default()

@@ -201,7 +201,7 @@ fn lost_execution_errors_run_and_stores_state() {
                 world.executor().end(run, stage);
             }
             let ended = daemon.reaches(run, state);
-            assert_eq!(ended.error.as_deref(), Some("the executor was lost, as scripted"));
+            assert_eq!(ended.error().as_deref(), Some("the executor was lost, as scripted"));
             assert_eq!(daemon.rules(run).last(), Some(&rule));
             let kept = daemon.wait("its state", daemon.store().state_version_ids(&[run])).unwrap();
             assert_eq!(kept.values().flatten().count(), usize::from(stage == Stage::Apply));

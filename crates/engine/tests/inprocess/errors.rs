@@ -36,9 +36,9 @@ fn end(stage: Stage, point: Point) -> (State, bool) {
 
 fn assert_ended(world: &World, daemon: &TestDaemon, run: RunId, (state, locked): (State, bool), what: &str) {
     let ended = daemon.run(run);
-    assert_eq!(ended.state, state, "{what}: {:?}", ended.error);
+    assert_eq!(ended.state, state, "{what}: {:?}", ended.error());
     if state != State::Applied {
-        let words = ended.error.unwrap_or_default();
+        let words = ended.error().unwrap_or_default();
         assert!(words.contains("as scripted"), "{what}: {words}");
     }
     assert_eq!(daemon.workspace("guarded").lock.is_some(), locked, "{what}");
@@ -196,7 +196,7 @@ fn blob_failure_ends_run_and_preserves_state() {
         // The exit status decides what became of an apply.
         let state = if stage == Stage::Apply { State::Applied } else { errored(stage) };
         let ended = daemon.reaches_in_time(run, state);
-        let words = ended.error.unwrap_or_default();
+        let words = ended.error().unwrap_or_default();
         assert!(words.contains("blobs"), "{stage}: {words}");
         drop(no_blobs);
         let kept = daemon.engine().run_dir(run).work().join("terraform.tfstate");
@@ -219,7 +219,7 @@ fn unusable_workdir_fails_run() {
     let daemon = world.start_daemon();
     let run = daemon.queue("guarded", &auto());
     let ended = daemon.reaches_in_time(run, State::PlanErrored(Stage::Plan));
-    let words = ended.error.unwrap_or_default();
+    let words = ended.error().unwrap_or_default();
     assert!(words.contains("can't use") && words.contains("work"), "{words}");
     fs::remove_file(world.data_dir().join("work")).unwrap();
     let next = daemon.queue("guarded", &auto());
@@ -262,7 +262,7 @@ fn rejected_transition_errors_plan_but_retries_apply() {
             daemon.reaches_in_time(run, State::Applied);
         } else {
             let ended = daemon.reaches_in_time(run, errored(stage));
-            let words = ended.error.unwrap_or_default();
+            let words = ended.error().unwrap_or_default();
             assert!(words.contains("as injected"), "{stage}: {words}");
         }
         world.assert_finished(&daemon, run);

@@ -118,7 +118,7 @@ fn failed_or_canceled_fetch_ends_run() {
         }
         let ended = daemon.ends(run);
         assert_eq!(ended.state, state, "{what}");
-        assert_eq!(ended.error.is_some(), !canceled, "{what}: {:?}", ended.error);
+        assert_eq!(ended.error().is_some(), !canceled, "{what}: {:?}", ended.error());
         assert!(ended.logs.contains_key(&Stage::Plan), "its log is kept: {what}");
         assert_eq!(world.executor().started(run), [FETCH], "{what}");
         world.assert_finished(&daemon, run);

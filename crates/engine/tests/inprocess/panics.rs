@@ -38,7 +38,7 @@ fn repeated_panics_kill_plan_or_policy_check() {
         world.executor().at(stage, Point::Attach, Action::Panic(TOO_OFTEN));
         let errored = daemon.reaches_in_time(run, State::PlanErrored(stage));
         let why = "signalbox could not continue this run: a fault at Attach";
-        assert_eq!(errored.error.as_deref(), Some(why));
+        assert_eq!(errored.error().as_deref(), Some(why));
         assert_eq!(world.executor().stops(run, stage), (0, 1));
         world.assert_finished(&daemon, run);
         daemon.until("the next one runs", |executor| executor.is_running(next, stage));
@@ -82,7 +82,7 @@ fn nothing_launches_after_restart_limit() {
         let run = daemon.queue("guarded", &auto());
         let errored = daemon.reaches_in_time(run, state);
         let why = "signalbox could not continue this run: a fault at Launch";
-        assert_eq!(errored.error.as_deref(), Some(why), "{stage}");
+        assert_eq!(errored.error().as_deref(), Some(why), "{stage}");
         assert!(!world.executor().started(run).contains(&stage));
         world.assert_finished(&daemon, run);
     }

@@ -50,7 +50,7 @@ fn t19_failed_apply_stores_state() {
     let run = daemon.queue("net", &auto());
     world.executor().script_of(run, Stage::Apply, Script::ends(End::Fails("terraform apply")));
     let ended = daemon.ends_as(run, State::ApplyErrored, &rules(&[Rule::ApplyFailed]));
-    assert_eq!(ended.error.as_deref(), Some("terraform apply exited with 1"));
+    assert_eq!(ended.error().as_deref(), Some("terraform apply exited with 1"));
     assert_eq!(state(&daemon, run), (1, true));
     world.assert_finished(&daemon, run);
 }
@@ -81,7 +81,7 @@ fn t20_cancel_interrupts_once_and_stores_state() {
     daemon.ends_as(run, State::Canceled(Stage::Apply), &rules(&[CancelRequested, Rule::ApplyCanceled]));
     assert_eq!(world.executor().stops(run, Stage::Apply), (1, 0));
     assert_eq!(state(&daemon, run), (1, true));
-    assert_eq!(daemon.run(run).error, None);
+    assert_eq!(daemon.run(run).error(), None);
     world.assert_finished(&daemon, run);
 }
 
@@ -102,7 +102,7 @@ fn t20_apply_ignoring_interrupt_is_killed() {
         }
         after.push(Rule::ApplyCanceled);
         let ended = daemon.ends_as(run, State::Canceled(Stage::Apply), &rules(&after));
-        assert_eq!(ended.error.as_deref(), Some("its processes were killed"));
+        assert_eq!(ended.error().as_deref(), Some("its processes were killed"));
         assert_eq!(world.executor().stops(run, Stage::Apply), (1, u32::from(forced)));
         assert_eq!(state(&daemon, run), (1, true));
         world.assert_finished(&daemon, run);

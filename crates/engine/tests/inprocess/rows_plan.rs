@@ -59,7 +59,7 @@ fn t03_plan_failure_errors_run_with_reason() {
             State::PlanErrored(Stage::Plan),
             &[Rule::Started, Launched, Rule::PlanFailed],
         );
-        assert_eq!(ended.error.as_deref(), Some(why));
+        assert_eq!(ended.error().as_deref(), Some(why));
         assert_eq!(world.executor().started(run), [Stage::Plan]);
         world.assert_finished(&daemon, run);
     }
@@ -79,7 +79,7 @@ fn t04_cancel_interrupts_plan_once() {
         &[Rule::Started, Launched, CancelRequested, Rule::PlanCanceled],
     );
     assert_eq!(world.executor().stops(run, Stage::Plan), (1, 0));
-    assert_eq!(daemon.run(run).error, None);
+    assert_eq!(daemon.run(run).error(), None);
     world.assert_finished(&daemon, run);
 }
 

@@ -36,7 +36,7 @@ fn t11_hard_failure_or_check_error_fails_run() {
         world.executor().script_of(run, Stage::PolicyCheck, Script::ends(end));
         let ended =
             daemon.ends_as(run, State::PlanErrored(Stage::PolicyCheck), &rules(&[Rule::PolicyHardFailed]));
-        assert_eq!(ended.error.as_deref(), Some(why));
+        assert_eq!(ended.error().as_deref(), Some(why));
         assert_eq!(world.executor().started(run), CHECKED);
         world.assert_finished(&daemon, run);
     }
@@ -98,7 +98,7 @@ fn t15_advisory_failure_passes_check() {
         world.executor().script_of(run, Stage::PolicyCheck, Script::ends(end));
         let checked = daemon.ends_as(run, State::PolicyChecked, &rules(&[Rule::PolicyPassed]));
         assert_eq!(checked.policy.unwrap().counts.advisory_failed, advisory_failed);
-        assert_eq!(checked.error, None);
+        assert_eq!(checked.failure, None);
         daemon.act(run, RunAction::Discard);
         daemon.ends(run);
     }

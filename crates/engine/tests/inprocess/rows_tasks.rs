@@ -136,7 +136,7 @@ fn tasks_failed_before_apply_errors_run() {
         "not on a Friday",
     );
     let ended = daemon.reaches_in_time(run, State::PlanErrored(Stage::Apply));
-    assert_eq!(ended.error.as_deref(), Some("the run task freeze objects: not on a Friday"));
+    assert_eq!(ended.error().as_deref(), Some("the run task freeze objects: not on a Friday"));
     assert_eq!(daemon.rules(run).last(), Some(&TasksFailed));
     assert_eq!(world.executor().started(run), [Stage::Plan]);
     // Its workspace is free.
@@ -164,6 +164,6 @@ fn tasks_failed_on_timeout_unless_canceled() {
     daemon.wait("time", daemon.store().change(result.id, before, long_ago)).unwrap();
     let ended = daemon.reaches_in_time(run, State::PlanErrored(Stage::Pending));
     let why = "the run task silent did not answer: it sent no result for 10 minutes";
-    assert_eq!(ended.error.as_deref(), Some(why));
+    assert_eq!(ended.error().as_deref(), Some(why));
     assert_eq!(world.executor().started(run), [FETCH]);
 }

@@ -153,7 +153,7 @@ fn of_undo(plan: &PlanSnapshot) -> impl Iterator<Item = Reason> {
     others
         .map(Reason::AlsoUndoes)
         .into_iter()
-        .chain((plan.creates > 0).then_some(Reason::CreatesAgain(plan.creates)))
+        .chain((plan.facts.counts.additions > 0).then_some(Reason::CreatesAgain(plan.facts.counts.additions)))
 }
 
 /// The reasons that only a user who chose this plan can overrule.
@@ -177,10 +177,10 @@ fn of_code(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot
     let is_rollback = ancestry == Some(Ancestry::Older)
         || objection.is_some()
             && run.commit.as_ref().is_some_and(|commit| commit.arrival == Some(Arrival::Rollback));
-    let destroys = run.facts.destroy || plan.destroys_all;
+    let destroys = run.facts.destroy || plan.facts.destroys_all;
     // No pull request shows what new upstream outputs or drift do to accepted code.
     let is_unreviewed_destruction =
-        lacks_review && run.origin.is_indirect() && plan.destroys_any && !destroys;
+        lacks_review && run.origin.is_indirect() && plan.facts.counts.destructions > 0 && !destroys;
     let dependents = &run.relations.dependents;
     let reasons = [
         is_unreviewed_push.then_some(Reason::NotReviewed),

@@ -15,7 +15,7 @@ use crate::queue::Entry;
 use crate::revision::{Arrival, Revision};
 use crate::rollout;
 use crate::slots::SlotUsage;
-use crate::{Facts, Refresh, RunCause};
+use crate::{Facts, PlanFacts, Refresh, RunCause};
 
 /// What the runs of one workspace have in common.
 #[derive(Debug, Clone, Default)]
@@ -221,12 +221,8 @@ pub struct PlanSnapshot {
     pub basis: Option<Basis>,
     /// What flags depend on.
     pub planned: Planned,
-    /// How many resources it creates or replaces.
-    pub creates: u64,
-    /// Whether it destroys or replaces a resource.
-    pub destroys_any: bool,
-    /// Whether it destroys every resource.
-    pub destroys_all: bool,
+    /// What it does.
+    pub facts: PlanFacts,
     /// How it compares with the plan of a merged pull request.
     pub review: Option<Review>,
     /// Whether the run's creator may apply now.

@@ -174,7 +174,7 @@ proptest! {
             actions.iter().enumerate().map(|(n, actions)| resource(&format!("a.n{n}"), actions)).collect();
         let text = plan(resources).to_string();
         let review = Review::read(text.as_bytes()).unwrap();
-        prop_assert_eq!(review.counts, Summary::of(text.as_bytes()).unwrap().counts);
+        prop_assert_eq!(review.counts, Summary::of(text.as_bytes()).unwrap().facts.counts);
         let happening = actions.iter().filter(|actions| **actions != ["no-op"]).count();
         prop_assert_eq!(review.changes.len(), happening);
         prop_assert!(review.changes.is_sorted_by(|a, b| a.action <= b.action));

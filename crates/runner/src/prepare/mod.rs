@@ -61,9 +61,12 @@ impl Runner {
         environment::minimal(self.host())
     }
 
-    /// Marks a failed run's cached providers for verification if `error` suggests that one is corrupt.
-    pub fn suspect_providers(&self, run_dir: &RunDir, error: &str) {
-        if ["plugin", "provider", "checksum"].iter().any(|word| error.contains(word)) {
+    /// Marks a failed run's cached providers for verification, if its failed step or its errors suggest that one is corrupt.
+    pub fn suspect_providers(&self, run_dir: &RunDir, step: &str, errors: &[diagnostics::Printed]) {
+        let mut texts = errors.iter().flat_map(|error| error.detail.iter().chain([&error.summary]));
+        let blames_provider =
+            |text: &String| ["plugin", "provider", "checksum"].iter().any(|word| text.contains(word));
+        if step == crate::steps::PROVIDERS || texts.any(blames_provider) {
             provider_cache::suspect(self, run_dir);
         }
     }

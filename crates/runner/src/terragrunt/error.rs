@@ -9,9 +9,6 @@ use serde::de::DeserializeOwned;
 
 use crate::run_files::read_json;
 
-/// The prefix of the log line that reports why a unit cannot run.
-pub const REFUSAL: &str = "Cannot run the Terragrunt unit: ";
-
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Error {
     #[error("cannot start `terragrunt` ({0}); install it in the PATH of the daemon or agent")]
@@ -68,6 +65,6 @@ pub(super) fn log(line: &str) {
 /// Logs the error of a step.
 pub(super) fn exit_code(result: Result<(), Error>) -> ExitCode {
     let Err(error) = result else { return ExitCode::SUCCESS };
-    log(&format!("{REFUSAL}{error}."));
+    log(&format!("Error: Cannot run the Terragrunt unit: {error}."));
     ExitCode::FAILURE
 }

@@ -28,7 +28,6 @@ mod withheld;
 mod wrapper;
 
 pub(crate) use commands::{NO_HOOKS, NO_ROLE};
-pub use error::REFUSAL;
 pub use hook_step::{HOOKS, run_hooks};
 pub(crate) use hooks::Point;
 pub(crate) use inspect::InspectRequest;

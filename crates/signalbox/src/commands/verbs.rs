@@ -15,11 +15,9 @@ pub(crate) fn with_suggestion(
     let words: Vec<_> = arguments.iter().skip(1).map(|word| word.to_string_lossy()).collect();
     let mut words = words.iter().map(AsRef::as_ref).filter(|word: &&str| !word.starts_with('-'));
     let group = group_of(verb, &command(), &mut words);
-    if let Some(instead) = suggestion_for(&group, verb) {
-        let hint = match with_name(instead, words.next()) {
-            command if command.starts_with("signalbox ") => format!("use `{command}`"),
-            words => words,
-        };
+    let command =
+        equivalent_of(&group, verb).map(|instead| format!("use `{}`", with_name(instead, words.next())));
+    if let Some(hint) = command.or_else(|| advice_on(&group, verb).map(str::to_owned)) {
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![hint.into()]));
         error.remove(ContextKind::SuggestedSubcommand);
     }
@@ -47,8 +45,8 @@ fn with_name(instead: &str, typed: Option<&str>) -> String {
     }
 }
 
-/// Returns the equivalent of an unknown subcommand, or advice if there is none.
-fn suggestion_for(group: &str, verb: &str) -> Option<&'static str> {
+/// Returns the equivalent of an unknown subcommand.
+fn equivalent_of(group: &str, verb: &str) -> Option<&'static str> {
     Some(match (group, verb) {
         ("run", "plan") => "signalbox run start WORKSPACE --plan-only --follow",
         ("", "apply") | ("run", "new" | "create" | "queue" | "trigger") => {
@@ -92,14 +90,6 @@ fn suggestion_for(group: &str, verb: &str) -> Option<&'static str> {
             "signalbox change undo CHANGE"
         }
         ("run", "rollback" | "revert") => "signalbox run undo RUN",
-        ("state", "replace-provider") => {
-            "use terraform for that. If the configuration has its own backend, use it as it is; only if Signalbox stores \
-             the state, add a `cloud` block that names this daemon"
-        }
-        ("", "import") => "write an `import` block into the configuration: the next run imports it",
-        ("", "fmt" | "console" | "graph" | "get-modules" | "providers" | "test" | "modules") => {
-            "use terraform for that, in your own checkout"
-        }
         ("", "server" | "daemon" | "agent" | "up") => "signalbox serve",
         ("", "validate" | "check") | ("config", "validate" | "test" | "lint") => "signalbox config check",
         ("config", "init" | "new" | "create") => "signalbox init",
@@ -110,6 +100,21 @@ fn suggestion_for(group: &str, verb: &str) -> Option<&'static str> {
             "signalbox user suspend USER"
         }
         ("user", "enable" | "unsuspend" | "unblock" | "restore") => "signalbox user resume USER",
+        _ => return None,
+    })
+}
+
+/// Returns advice on an unknown subcommand that has no equivalent.
+fn advice_on(group: &str, verb: &str) -> Option<&'static str> {
+    Some(match (group, verb) {
+        ("state", "replace-provider") => {
+            "use terraform for that. If the configuration has its own backend, use it as it is; only if Signalbox stores \
+             the state, add a `cloud` block that names this daemon"
+        }
+        ("", "import") => "write an `import` block into the configuration: the next run imports it",
+        ("", "fmt" | "console" | "graph" | "get-modules" | "providers" | "test" | "modules") => {
+            "use terraform for that, in your own checkout"
+        }
         _ => return None,
     })
 }
@@ -157,11 +162,10 @@ mod tests {
             .filter(|word| word.chars().all(|char| char.is_ascii_lowercase() || char == '-'));
         let mut told = std::collections::BTreeSet::new();
         for verb in verbs {
-            told.extend(groups.iter().filter_map(|group| suggestion_for(group, verb)));
+            told.extend(groups.iter().filter_map(|group| equivalent_of(group, verb)));
         }
-        let commands: Vec<_> = told.iter().filter(|instead| instead.starts_with("signalbox ")).collect();
-        assert!(commands.len() > 15);
-        for instead in commands {
+        assert!(told.len() > 15);
+        for instead in told {
             let typed = instead.replace("RUN", "run-1").replace("USER", "ada");
             let parsed = Cli::command().try_get_matches_from(typed.split(' '));
             assert!(parsed.is_ok(), "{instead}: {:?}", parsed.err().map(|error| error.to_string()));

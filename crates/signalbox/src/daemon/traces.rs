@@ -116,9 +116,9 @@ impl FinishedRun {
             KeyValue::new("signalbox.user", run.created_by.clone()),
         ];
         if let Some(plan) = &run.plan {
-            attributes.push(KeyValue::new("signalbox.has_changes", plan.has_changes));
+            attributes.push(KeyValue::new("signalbox.has_changes", plan.facts.has_changes));
         }
-        let status = run.error.clone().map_or(Status::Ok, Status::error);
+        let status = run.error().map_or(Status::Ok, Status::error);
         let mut spans =
             vec![span(run, whole, SpanId::INVALID, "run", (run.created_at, end.at), attributes, status)];
         // One span per state name, so the time that an execution was queued counts towards its state.

@@ -100,10 +100,16 @@ impl Statement {
         )
     }
 
-    /// A whole number in a JSON column, in which no other member has that name; null if it is absent or the column is damaged.
-    pub(crate) fn push_json_count(&mut self, column: &'static str, name: &'static str) -> &mut Self {
+    /// A whole number in the object at `path` of a JSON column, in which no other member has that name; null if it is absent or the
+    /// column is damaged.
+    pub(crate) fn push_json_count(
+        &mut self,
+        column: &'static str,
+        path: &'static str,
+        name: &'static str,
+    ) -> &mut Self {
         self.push_either(
-            &format!("CASE WHEN json_valid({column}) THEN {column} ->> '{name}' END"),
+            &format!("CASE WHEN json_valid({column}) THEN {column} ->> '$.{path}.{name}' END"),
             Replacement::Text(format!(r#"CAST(substring({column} FROM '"{name}":([0-9]+)') AS NUMERIC)"#)),
         )
     }

@@ -11,11 +11,32 @@ use super::ObjectData;
 pub struct Comment {
     /// The author's name.
     pub by: String,
-    /// The comment's text.
+    /// What the author wrote. It is empty for a decision without a comment.
     pub body: String,
     /// Set if it records a decision about the run's plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub kind: Option<NoteKind>,
+    pub decision: Option<NotedDecision>,
+}
+
+impl Comment {
+    /// The kind of the decision that it records, if any.
+    pub fn kind(&self) -> Option<NoteKind> {
+        self.decision.as_ref().map(|decision| decision.kind)
+    }
+
+    /// What the author wrote, unless it is a decision without a comment.
+    pub fn text(&self) -> Option<&str> {
+        (self.decision.is_none() || !self.body.is_empty()).then_some(&self.body)
+    }
+}
+
+/// A decision that changed no state, so that the journal lacks it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NotedDecision {
+    /// Its kind.
+    pub kind: NoteKind,
+    /// What the user did, such as `Withdrew the confirmation`.
+    pub deed: String,
 }
 
 /// A user's decision about a plan.

@@ -56,7 +56,7 @@ pub use audit::{
     AuditCursor, AuditEntry, AuditEvent, AuditResource, ConfigNames, InvalidAuditCursor, WorkspaceName,
 };
 pub use change::{ChangeOutline, change_id};
-pub use comment::{Comment, NoteKind};
+pub use comment::{Comment, NoteKind, NotedDecision};
 pub use configuration::{
     Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus, ConfigurationVersion,
     NewConfigurationVersion, Verdict,
@@ -83,8 +83,8 @@ pub use resource_change::{ChangeSource, ResourceChange, ResourceEvent, Unindexed
 pub use resources::Resources;
 pub(crate) use run::entry;
 pub use run::{
-    BY_UPLOAD, Cancel, ChosenPool, DRIFT_CHECK, FAILED_HOOK, Operation, Predecessor, Repeated, Run,
-    RunOptions, SCHEDULE, STATE_REPAIR, TriggeredBy,
+    BY_UPLOAD, Cancel, ChosenPool, DRIFT_CHECK, Operation, Predecessor, Repeated, Run, RunOptions, SCHEDULE,
+    STATE_REPAIR, TriggeredBy,
 };
 pub use run_filter::RunFilter;
 pub use run_results::{PlanSummary, PolicyCheckRecord, PolicyCounts};

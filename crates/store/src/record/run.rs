@@ -16,7 +16,9 @@ use lifecycle::rollout::{Initiator, OrderedRun};
 use lifecycle::state_edit::StateEdit;
 use lifecycle::turns::Lane;
 use lifecycle::undo::Undone;
-use lifecycle::{Consent, Facts, PlanOptions, Refresh, RunCause, RunVariable, Stage, State, queue};
+use lifecycle::{
+    Consent, Facts, Failure, PlanFacts, PlanOptions, Refresh, RunCause, RunVariable, Stage, State, queue,
+};
 use serde::{Deserialize, Serialize};
 
 use super::run_results::{PlanSummary, PolicyCheckRecord};
@@ -34,9 +36,6 @@ pub const STATE_REPAIR: &str = "state-repair";
 
 /// The [`Run::source`] of a run that an upload queues.
 pub const BY_UPLOAD: &str = "tfe-configuration-version";
-
-/// The texts before and after the name of a failed `after_apply` hook in [`Run::error`].
-pub const FAILED_HOOK: (&str, &str) = ("the apply succeeded, but ", " did not; see the log");
 
 const MAX_TITLE_CHARS: usize = 60;
 
@@ -77,8 +76,8 @@ pub struct Run {
     pub plan: Option<PlanSummary>,
     /// The configuration version, once known.
     pub configuration_version: Option<ConfigurationVersionId>,
-    /// The error message, if the run errored.
-    pub error: Option<String>,
+    /// Why the run errored, or what needs attention after its apply.
+    pub failure: Option<Failure>,
     /// The policy check's result, once available.
     pub policy: Option<PolicyCheckRecord>,
     /// The log blobs of finished stages. A stage that never ran has none, unless a run task blocked it.
@@ -187,7 +186,7 @@ impl Run {
         self.state == State::Canceled(Stage::Apply)
             && !self.has_launched_apply()
             && self.cancel.is_none()
-            && self.error.is_none()
+            && self.failure.is_none()
     }
 
     /// How its code relates to its workspace's source.
@@ -284,9 +283,17 @@ impl Run {
 
     /// Whether the apply succeeded, but an `after_apply` hook did not.
     pub fn has_failed_hook(&self) -> bool {
-        self.error.as_ref().is_some_and(|error| {
-            error.lines().any(|line| line.starts_with(FAILED_HOOK.0) && line.ends_with(FAILED_HOOK.1))
-        })
+        self.failure.as_ref().is_some_and(|failure| failure.failed_hook.is_some())
+    }
+
+    /// Its failure as a sentence for people.
+    pub fn error(&self) -> Option<String> {
+        self.failure.as_ref().map(ToString::to_string)
+    }
+
+    /// What its plan does, once it has one.
+    pub fn plan_facts(&self) -> Option<&PlanFacts> {
+        self.plan.as_ref().map(|plan| &plan.facts)
     }
 
     /// Returns the inputs that the plan was based on.
@@ -306,7 +313,7 @@ impl Run {
 
     /// Which resources its plan has read, or without a plan, is asked to read.
     pub fn refresh(&self) -> Refresh {
-        self.plan.as_ref().and_then(|plan| plan.refresh).unwrap_or(self.options.plan.refresh)
+        self.plan_facts().map_or(self.options.plan.refresh, |facts| facts.refresh)
     }
 
     /// As [`Self::refresh`], but `None` if only a plan can tell, because the engine may lack a minimal refresh.

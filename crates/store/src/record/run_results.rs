@@ -4,7 +4,7 @@ use lifecycle::approvals::Approvals;
 use lifecycle::baseline::Basis;
 use lifecycle::id::StateVersionId;
 use lifecycle::inputs::Input;
-use lifecycle::{PolicyOutcome, Refresh};
+use lifecycle::{PlanFacts, PolicyOutcome};
 use serde::{Deserialize, Serialize};
 
 use super::vcs::ReviewComparison;
@@ -14,22 +14,8 @@ use crate::Digest;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct PlanSummary {
-    /// Whether any resource or output changes.
-    pub has_changes: bool,
-    /// Resources to create.
-    pub additions: u64,
-    /// Resources to update in place.
-    pub changes: u64,
-    /// Resources to destroy.
-    pub destructions: u64,
-    /// Resources to import.
-    pub imports: u64,
-    /// Resources to remove from the state without destroying them; `None` for a plan of an earlier release.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub forgets: Option<u64>,
-    /// Resources that get a new address; `None` for a plan of an earlier release.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub moves: Option<u64>,
+    /// What it does.
+    pub facts: PlanFacts,
     /// The digest of the plan file. Only this exact file may be applied.
     pub plan_digest: Digest,
     /// The blob that is stored instead of a plan file that holds a key of the state's encryption. It has only the lists of
@@ -57,9 +43,6 @@ pub struct PlanSummary {
     /// Whether Terraform generated configuration for imported resources.
     #[serde(default)]
     pub generated_configuration: bool,
-    /// Whether a non-destroy run would destroy every resource, which suggests an empty or wrong directory.
-    #[serde(default)]
-    pub destroys_all: bool,
     /// The blob with the non-secret run variables.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plain_variables: Option<Digest>,
@@ -69,9 +52,6 @@ pub struct PlanSummary {
     /// The workspaces whose outputs it has read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub inputs: Vec<Input>,
-    /// The names of the outputs that it changes; `None` for a plan of an earlier release.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub changed_outputs: Option<Vec<String>>,
     /// What has another version than in the workspace's last apply: its name, the old version and the new one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changed_versions: Vec<[String; 3]>,
@@ -82,40 +62,28 @@ pub struct PlanSummary {
     /// Its authors, confirmations and overrides.
     #[serde(default, skip_serializing_if = "Approvals::is_empty")]
     pub approvals: Box<Approvals>,
-    /// The Terraform version that created the plan.
-    pub terraform_version: String,
-    /// The engine that created the plan; `None` for a plan of an earlier release.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub engine: Option<versions::Engine>,
-    /// Which resources it has read; `None` for a plan of an earlier release.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub refresh: Option<Refresh>,
 }
 
 impl PlanSummary {
-    /// The resource counts.
-    pub fn counts(&self) -> review::Counts {
-        let Self { imports, additions, changes, destructions, .. } = *self;
-        let (forgets, moves) = (self.forgets.unwrap_or(0), self.moves.unwrap_or(0));
-        review::Counts { imports, additions, changes, destructions, forgets, moves }
-    }
-
-    /// Whether it is known to change outputs, and no resource.
-    pub fn changes_only_outputs(&self) -> bool {
-        self.has_changes
-            && self.forgets.is_some()
-            && self.counts() == review::Counts::default()
-            && self.changed_outputs.as_ref().is_some_and(|names| !names.is_empty())
-    }
-
-    /// Summarizes the plan: `1 to add, 0 to change, 0 to destroy, 1 to forget`.
-    pub fn in_one_line(&self) -> String {
-        match &self.changed_outputs {
-            _ if !self.has_changes => "no changes".to_owned(),
-            Some(names) if self.changes_only_outputs() => {
-                format!("no resource changes, {}", text::count(names.len(), "output change"))
-            }
-            _ => self.counts().to_string(),
+    /// A plan of which only its facts and its file are known.
+    pub fn new(facts: PlanFacts, plan_digest: Digest) -> Self {
+        Self {
+            facts,
+            plan_digest,
+            plan_excerpt: None,
+            plan_json: None,
+            masked_plan_json: None,
+            diff: None,
+            provider_schemas: None,
+            state: None,
+            basis: None,
+            generated_configuration: false,
+            plain_variables: None,
+            reviewed: None,
+            inputs: Vec::new(),
+            changed_versions: Vec::new(),
+            claim_warnings: Some(Vec::new()),
+            approvals: Box::default(),
         }
     }
 
@@ -126,11 +94,6 @@ impl PlanSummary {
             let all = flags.iter_mut().chain(upstream_flags.iter_mut().map(|upstream| &mut upstream.flag));
             all.filter(|flag| flag.by == name).for_each(|flag| label.clone_into(&mut flag.by));
         }
-    }
-
-    /// Whether applying it may change an output.
-    pub fn may_change_outputs(&self) -> bool {
-        self.changed_outputs.as_ref().map_or(self.has_changes, |names| !names.is_empty())
     }
 
     /// The blob with the plan file, or with as much of it as is stored.

@@ -5,7 +5,7 @@ use lifecycle::baseline::ApplyEffect;
 use lifecycle::consent::Decision;
 use lifecycle::controls::Controls;
 use lifecycle::id::{ConfigurationVersionId, RunId, WorkspaceId};
-use lifecycle::{Event, Facts, Stage, State, approvals};
+use lifecycle::{Event, Facts, Failure, Stage, State, approvals};
 
 use super::run::{Run, RunOptions};
 use super::run_results::{PlanSummary, PolicyCheckRecord};
@@ -167,8 +167,8 @@ pub struct RunUpdate {
     pub plan: Option<PlanSummary>,
     /// See [`Run::configuration_version`](super::Run::configuration_version).
     pub configuration_version: Option<ConfigurationVersionId>,
-    /// See [`Run::error`](super::Run::error).
-    pub error: Option<String>,
+    /// See [`Run::failure`](super::Run::failure).
+    pub failure: Option<Failure>,
     /// See [`Run::policy`](super::Run::policy).
     pub policy: Option<PolicyCheckRecord>,
     /// A log to add to [`Run::logs`](super::Run::logs).

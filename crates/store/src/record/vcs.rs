@@ -1,8 +1,8 @@
 //! VCS metadata of runs, configuration versions and workspaces.
 
+use lifecycle::Refresh;
 use lifecycle::evidence::MergedPullRequest;
 use lifecycle::id::{self, OAuthClientId, RunId};
-use lifecycle::refresh::{Refresh, as_unrefreshed};
 use lifecycle::revision::Revision;
 use review::Difference;
 use serde::{Deserialize, Serialize};
@@ -156,7 +156,6 @@ pub struct ReviewComparison {
     /// The speculative run of the last merged pull request.
     pub run: RunId,
     /// The least refresh of the reviewed plans. Unless it is full, changes made outside Terraform may explain a difference.
-    #[serde(rename = "was-unrefreshed", with = "as_unrefreshed")]
     #[serde(default, skip_serializing_if = "Refresh::is_full")]
     pub refresh: Refresh,
     /// How many addresses differ.

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use futures::TryStreamExt as _;
-use lifecycle::Stage;
+use lifecycle::{Failure, Stage};
 use serde::de::DeserializeOwned;
 
 use super::object_rows::read_from;
@@ -21,9 +21,6 @@ use crate::record::{
     VariableValue, WorkspaceTask,
 };
 use crate::{Digest, Error};
-
-/// Precedes the digest of a state file that the engine saved without creating a state version.
-const SAVED_STATE: &str = " as blob ";
 
 /// The stored name of [`Cause::WorkingTree`](crate::Cause::WorkingTree).
 const WORKING_TREE: &str = "\"working-tree\"";
@@ -155,7 +152,10 @@ impl References {
             self.require(row, "backend secret", settings.backend_secrets.into_values());
         }
         if text(row, "locked_by")? == Some(Lock::DAEMON) {
-            self.saved_states(row, "lock_reason")?;
+            // The daemon's reasons name no other blob than the state of a late apply, which may be its only copy.
+            let mut states = HashSet::new();
+            digests_in(text(row, "lock_reason")?.unwrap_or_default(), &mut states);
+            self.require(row, "saved state", states);
         }
         self.mention(row, "settings")?;
         self.mention(row, "lock_reason")
@@ -207,7 +207,13 @@ impl References {
         if text(row, "options")?.is_some_and(|options| options.contains(WORKING_TREE)) {
             self.mention(row, "options")?;
         }
-        self.saved_states(row, "error")?;
+        // Until its upgrade step, an error is a sentence. The blobs that it mentions are kept all the same.
+        let failure = json::<Failure>(row, "error").ok().flatten().unwrap_or_default();
+        self.require(
+            row,
+            "saved state",
+            failure.saved_states.iter().filter_map(|digest| digest.parse().ok()),
+        );
         self.mention(row, "plan")?;
         // A cluster has a copy of this file until the run finishes, and it holds a key.
         if let Some(plan) = plan.filter(|plan| plan.plan_excerpt.is_some()) {
@@ -274,13 +280,6 @@ impl References {
     ) -> Result<(), Error> {
         let blobs = data::<D>(row)?.map(blobs);
         self.require(row, what, blobs.into_iter().flatten().flatten());
-        Ok(())
-    }
-
-    /// A state that its backend rejected is named only in a message, and the blob may be its only copy.
-    fn saved_states(&mut self, row: &Row, column: &str) -> Result<(), Error> {
-        let rests = text(row, column)?.unwrap_or_default().split(SAVED_STATE).skip(1);
-        self.require(row, "saved state", rests.filter_map(|rest| rest.get(..64)?.parse().ok()));
         Ok(())
     }
 

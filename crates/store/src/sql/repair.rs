@@ -59,6 +59,7 @@ pub(crate) async fn repair(db: &mut Db, run: RunId, now: Timestamp) -> Result<()
     }
     for (part, readable) in [
         ("cancel", record.json_some::<Cancel>("cancel").is_ok()),
+        ("error", record.json_some::<lifecycle::Failure>("error").is_ok()),
         ("plan", record.json_some::<PlanSummary>("plan").is_ok()),
         (
             "configuration_version",

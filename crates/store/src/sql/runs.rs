@@ -44,7 +44,7 @@ pub(super) fn read(row: &Row) -> Result<Run, Error> {
         cancel: record.json_some("cancel")?,
         plan: record.json_some("plan")?,
         configuration_version: record.parse_some("configuration_version")?,
-        error: record.get("error")?,
+        failure: record.json_some("error")?,
         policy: read_policy(&record)?,
         logs: record.json("logs")?,
         damaged: record.get("damaged")?,
@@ -286,7 +286,7 @@ fn bind_changing(statement: Statement, run: &Run) -> Result<Statement, Error> {
         .bind(run.cancel.as_ref().map(json).transpose()?)
         .bind(run.plan.as_ref().map(json).transpose()?)
         .bind(run.configuration_version.map(|id| id.to_string()))
-        .bind(run.error.as_ref())
+        .bind(run.failure.as_ref().map(json).transpose()?)
         .bind(policy.map(|policy| policy_outcome(policy.outcome)))
         .bind(policy.map(|policy| policy.report.to_string()))
         .bind(policy.map(|policy| json(&policy.counts)).transpose()?)

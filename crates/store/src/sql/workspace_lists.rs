@@ -71,13 +71,11 @@ pub(crate) async fn page(
             select.push(LATEST_CHANGE).push(way).push(", ");
         }
         WorkspaceOrder::Plan => {
-            // A plan of an earlier release has no count of forgets.
-            for (count, missing) in [("destructions", -1), ("forgets", 0), ("changes", -1), ("additions", -1)]
-            {
+            for count in ["destructions", "forgets", "changes", "additions"] {
                 select
                     .push("coalesce(")
-                    .push_json_count("r.plan", count)
-                    .push(format_args!(", {missing}){way}, "));
+                    .push_json_count("r.plan", "facts.counts", count)
+                    .push(format_args!(", -1){way}, "));
             }
         }
         WorkspaceOrder::Attention => {

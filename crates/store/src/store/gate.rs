@@ -13,7 +13,7 @@ use lifecycle::{ApplyOutcome, Event, Rule, State, inputs};
 use super::{Change, Records, Store};
 use crate::consent_inputs::Lapses;
 use crate::db::Db;
-use crate::record::{Actor, Lock, PlanSummary, Run, RunEvent, RunUpdate, Tracked};
+use crate::record::{Actor, Lock, Run, RunEvent, RunUpdate, Tracked};
 use crate::{Error, Standing, flagging, sql};
 
 impl Records {
@@ -152,7 +152,7 @@ pub(super) async fn check(
 /// The event that replaces a denied launch. Waiting instead would hold the workspace, and block the repair of its state.
 pub(super) fn cancel(launch: RunEvent, denied: &Denied) -> RunEvent {
     let why = Some(format!("the plan was not applied: {denied}"));
-    let update = RunUpdate { error: why.clone(), ..RunUpdate::default() };
+    let update = RunUpdate { failure: why.clone().map(Into::into), ..RunUpdate::default() };
     RunEvent { event: Event::Cancel, by: Actor::System, why, update, ..launch }
 }
 
@@ -185,7 +185,7 @@ pub(super) async fn update_baseline(
             (baseline.rollout.last_apply, baseline.rollout.last_repair) = (Some(run.id), None);
         }
         // A failed apply may have written some of them.
-        if run.plan.as_ref().is_none_or(PlanSummary::may_change_outputs) {
+        if run.plan_facts().is_none_or(lifecycle::PlanFacts::may_change_outputs) {
             baseline.rollout.outputs_changed_at = Some(happened.at);
         }
         // A smoke test is expected to fail after a destroy, and a targeted apply does not show that it passes.

@@ -119,7 +119,7 @@ async fn withdraw(
             "The decisions of {} on this plan no longer count, because {because}.",
             decided.join(" and ")
         );
-        let note = Comment { by: DAEMON.to_owned(), body, kind: None };
+        let note = Comment { by: DAEMON.to_owned(), body, decision: None };
         sql::objects::insert(tx.sql(), &Object::new(organization, run.id, None, note, now)).await?;
         tx.changed(Change::Run { workspace: run.workspace, run: run.id });
     }

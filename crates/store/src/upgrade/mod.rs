@@ -6,12 +6,15 @@
 
 mod applies;
 pub(crate) mod audit_facts;
+mod decisions;
 pub(crate) mod fingerprints;
 pub(crate) mod first_people;
 mod locations;
 mod plan_hazards;
+mod refresh_names;
 mod run_facts;
 mod run_plans;
+mod run_results;
 mod trigger_messages;
 mod waivers;
 
@@ -54,10 +57,16 @@ pub enum UpgradeStep {
     FirstPeople = 14,
     /// Replaces the fingerprints of settings as they were written with those of their normal form.
     Fingerprints = 15,
+    /// Turns each run's error into a failure, and gathers the facts of its plan.
+    RunResults = 16,
+    /// Separates what a user decided from their comment on it.
+    Decisions = 17,
+    /// Gives each status the name of its plan's refresh.
+    RefreshNames = 18,
 }
 
-/// Until these are done, runs and workspaces may be unreadable.
-pub(crate) const OF_ROWS: [UpgradeStep; 7] = [
+/// In the order in which they are taken. Until all are done, runs and workspaces may be unreadable.
+pub(crate) const OF_ROWS: [UpgradeStep; 10] = [
     UpgradeStep::RunFacts,
     UpgradeStep::RunPlans,
     UpgradeStep::PlanHazards,
@@ -65,6 +74,9 @@ pub(crate) const OF_ROWS: [UpgradeStep; 7] = [
     UpgradeStep::Waivers,
     UpgradeStep::Applies,
     UpgradeStep::Locations,
+    UpgradeStep::RunResults,
+    UpgradeStep::Decisions,
+    UpgradeStep::RefreshNames,
 ];
 
 /// How many rows one statement examines, because PostgreSQL must answer in time even if none of them matches.
@@ -92,33 +104,29 @@ pub(crate) async fn are_rows_current(db: &mut Db) -> Result<bool, Error> {
 /// Takes the steps of [`OF_ROWS`] that are due. Requires an open transaction.
 pub(crate) async fn convert_rows(db: &mut Db) -> Result<(), Error> {
     permit_rewrites(db, true).await?;
-    for (step, rewrite) in [
-        (UpgradeStep::RunFacts, run_facts::REWRITE),
-        (UpgradeStep::RunPlans, run_plans::REWRITE),
-        (UpgradeStep::PlanHazards, plan_hazards::REWRITE),
-    ] {
+    for step in OF_ROWS {
         if is_due(db, step).await? {
-            rewrite.apply(db).await?;
+            take(db, step).await?;
             finish(db, step).await?;
         }
     }
-    if is_due(db, UpgradeStep::TriggerMessages).await? {
-        trigger_messages::shorten(db).await?;
-        finish(db, UpgradeStep::TriggerMessages).await?;
-    }
-    if is_due(db, UpgradeStep::Waivers).await? {
-        waivers::separate(db).await?;
-        finish(db, UpgradeStep::Waivers).await?;
-    }
-    if is_due(db, UpgradeStep::Applies).await? {
-        Box::pin(applies::record_all(db, jiff::Timestamp::now())).await?;
-        finish(db, UpgradeStep::Applies).await?;
-    }
-    if is_due(db, UpgradeStep::Locations).await? {
-        locations::split_all(db).await?;
-        finish(db, UpgradeStep::Locations).await?;
-    }
     permit_rewrites(db, false).await
+}
+
+async fn take(db: &mut Db, step: UpgradeStep) -> Result<(), Error> {
+    match step {
+        UpgradeStep::RunFacts => run_facts::REWRITE.apply(db).await,
+        UpgradeStep::RunPlans => run_plans::REWRITE.apply(db).await,
+        UpgradeStep::PlanHazards => plan_hazards::REWRITE.apply(db).await,
+        UpgradeStep::TriggerMessages => trigger_messages::shorten(db).await,
+        UpgradeStep::Waivers => waivers::separate(db).await,
+        UpgradeStep::Applies => Box::pin(applies::record_all(db, jiff::Timestamp::now())).await,
+        UpgradeStep::Locations => locations::split_all(db).await,
+        UpgradeStep::RunResults => run_results::convert(db).await,
+        UpgradeStep::Decisions => decisions::separate(db).await,
+        UpgradeStep::RefreshNames => refresh_names::convert(db).await,
+        other => Err(Error::Refused(format!("upgrade step {} needs more than rows", other as i64))),
+    }
 }
 
 /// An edit of a JSON column of `runs`. It uses no record type, because those change with later releases.

@@ -72,8 +72,8 @@ pub(super) async fn populated(data_dir: &Path, keys: &Keyring) -> Store {
 
     let run = through(&store, &queued(&store, &net).await, &[Event::Start, Event::Launch]).await;
     let plan = json!({
-        "has-changes": true, "additions": 1, "changes": 0, "destructions": 0, "imports": 0,
-        "terraform-version": "1.11.4", "plan-digest": blob("plan").await, "plan-json": blob("plan JSON").await,
+        "facts": lifecycle::PlanFacts::default(),
+        "plan-digest": blob("plan").await, "plan-json": blob("plan JSON").await,
         "masked-plan-json": blob("masked plan").await, "provider-schemas": blob("schemas").await,
         "plain-variables": blob("run variables").await,
     });
@@ -85,7 +85,10 @@ pub(super) async fn populated(data_dir: &Path, keys: &Keyring) -> Store {
             report: blob("report").await,
             counts: PolicyCounts::default(),
         }),
-        error: Some(format!("image sha256:{no_blob}; it is kept as blob {}", blob("rejected state").await)),
+        failure: Some(lifecycle::Failure {
+            saved_states: vec![blob("rejected state").await.to_string()],
+            ..format!("image sha256:{no_blob}").into()
+        }),
         ..RunUpdate::default()
     };
     let failed = Event::PlanEnded { outcome: PlanOutcome::Failed, policies: false };

@@ -94,16 +94,17 @@ async fn waiver_leaves_its_comment_and_still_counts() {
         let id = lifecycle::id::CommentId::generate().to_string();
         sqlx::query(insert).bind(id).bind(&run).bind(data).execute(&mut db).await.unwrap();
     }
-    db.execute("INSERT INTO upgrades_due VALUES (7)").await.unwrap();
+    db.execute("INSERT INTO upgrades_due VALUES (7), (17)").await.unwrap();
 
     let store = Store::open(dir.path()).await.unwrap();
 
     let run = run.parse().unwrap();
     let mut comments = store.all_matching::<Comment>(&ObjectFilter::within(run)).await.unwrap();
     comments.sort_by_key(|comment| comment.data.by.clone());
-    let kinds = Vec::from_iter(comments.iter().map(|comment| comment.data.kind));
+    let kinds = Vec::from_iter(comments.iter().map(|comment| comment.data.kind()));
     assert_eq!(kinds, [Some(NoteKind::Override), Some(NoteKind::Override), None, None]);
-    assert_eq!(comments[0].data.body, "Released the run: \0");
+    assert_eq!(comments[0].data.decision.as_ref().unwrap().deed, "Released the run");
+    assert_eq!(comments[0].data.body, "\0");
     let waived = |by: &str| Waived { run, by: by.to_owned(), at: comments[0].created_at };
     assert_eq!(store.waivers(Waiver::Order, &[run]).await.unwrap(), [waived("a")]);
     assert_eq!(store.waivers(Waiver::Failure, &[run]).await.unwrap(), [waived("b")]);

@@ -16,8 +16,8 @@ async fn discarded_plan(store: &Store, workspace: &Workspace, change: &str, dest
     let file = store.blobs().put_bytes("plan").await.unwrap().digest;
     let mut planned = event(&run, PLANNED);
     let plan = json!({
-        "has-changes": true, "additions": 1, "changes": 0, "destructions": destructions, "imports": 0,
-        "plan-digest": file, "terraform-version": "1.11.4",
+        "facts": lifecycle::PlanFacts { has_changes: true, counts: lifecycle::Counts { additions: 1, destructions, ..Default::default() }, ..Default::default() },
+        "plan-digest": file,
     });
     planned.update.plan = serde_json::from_value(plan).unwrap();
     through(store, &store.record(planned).await.unwrap(), &[Event::Discard]).await

@@ -156,8 +156,10 @@ pub(crate) async fn sweep_retains_blob_named_in_error(store: Store) {
     let network = workspace(&store, "network").await;
     let blob = store.blobs().put_bytes("a state that its backend did not take").await.unwrap().digest;
     let run = through(&store, &queued(&store, &network).await, &[Event::Start, Event::Launch]).await;
-    let update =
-        RunUpdate { error: Some(format!("it is kept as blob {blob}, and as x")), ..RunUpdate::default() };
+    let update = RunUpdate {
+        failure: Some(lifecycle::Failure { saved_states: vec![blob.to_string()], ..Default::default() }),
+        ..RunUpdate::default()
+    };
     let failed = Event::PlanEnded { outcome: lifecycle::PlanOutcome::Failed, policies: false };
     store.record(store::RunEvent { update, ..event(&run, failed) }).await.unwrap();
     assert_eq!(store.sweep_blobs(later()).await.unwrap().files, 0);

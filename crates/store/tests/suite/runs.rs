@@ -148,7 +148,7 @@ pub(crate) async fn rejected_event_changes_nothing(store: Store) {
     let network = workspace(&store, "network").await;
     let run = queued(&store, &network).await;
     let mut changes = store.changes();
-    let update = RunUpdate { error: Some("nothing".into()), ..RunUpdate::default() };
+    let update = RunUpdate { failure: Some("nothing".to_owned().into()), ..RunUpdate::default() };
     let illegal = RunEvent { update, ..event(&run, Event::Confirm) };
     let refused = RecordError::Illegal(Illegal { state: State::Pending, event: Event::Confirm });
     assert_eq!(store.record(illegal.clone()).await, Err(refused));
@@ -208,35 +208,15 @@ pub(crate) async fn run_updates_accumulate(store: Store) {
 
     let run = through(&store, &run, &TO_CONFIRMATION[..2]).await;
     assert_eq!((run.version, run.updated_at, run.state_changed_at), (3, at(3), at(3)));
-    let plan = PlanSummary {
-        engine: None,
-        refresh: None,
-        provider_schemas: None,
-        state: None,
-        generated_configuration: false,
+    let counts = lifecycle::Counts { additions: 3, changes: 1, imports: 1, ..Default::default() };
+    let facts = lifecycle::PlanFacts {
         has_changes: true,
-        additions: 3,
-        changes: 1,
-        destructions: 0,
-        imports: 1,
-        forgets: Some(0),
-        moves: Some(0),
-        plan_digest: Digest::of(b"plan"),
-        plan_json: Some(Digest::of(b"json")),
-        masked_plan_json: None,
-        diff: None,
-        destroys_all: false,
-        inputs: Vec::new(),
-        changed_outputs: None,
-        changed_versions: Vec::new(),
-        claim_warnings: Some(Vec::new()),
-        approvals: Box::default(),
-        plain_variables: None,
-        plan_excerpt: None,
-        reviewed: None,
-        basis: None,
+        counts,
         terraform_version: "1.11.4".into(),
+        ..Default::default()
     };
+    let plan =
+        PlanSummary { plan_json: Some(Digest::of(b"json")), ..PlanSummary::new(facts, Digest::of(b"plan")) };
     let planned = Event::PlanEnded { outcome: PlanOutcome::Changes, policies: true };
     let update = RunUpdate {
         plan: Some(plan.clone()),
@@ -258,7 +238,7 @@ pub(crate) async fn run_updates_accumulate(store: Store) {
     };
     let update = RunUpdate {
         policy: Some(policy.clone()),
-        error: Some("why not".into()),
+        failure: Some("why not".to_owned().into()),
         log: Some((Stage::PolicyCheck, Digest::of(b"check log"))),
         ..RunUpdate::default()
     };
@@ -266,9 +246,9 @@ pub(crate) async fn run_updates_accumulate(store: Store) {
     let run = store.record(RunEvent { update, ..event(&run, ended) }).await.unwrap();
 
     assert_eq!(store.run(run.id).await.unwrap(), run);
+    assert_eq!(run.error().as_deref(), Some("why not"));
     assert_eq!((run.plan, run.cancel, run.policy), (Some(plan), Some(cancel), Some(policy)));
     assert_eq!(run.configuration_version, Some(configuration.id));
-    assert_eq!(run.error.as_deref(), Some("why not"));
     let logs = [(Stage::Plan, Digest::of(b"plan log")), (Stage::PolicyCheck, Digest::of(b"check log"))];
     assert_eq!(run.logs, logs.into());
     let keys: Vec<_> = run.timestamps.keys().map(String::as_str).collect();

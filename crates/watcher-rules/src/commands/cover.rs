@@ -75,8 +75,7 @@ mod tests {
     use crate::{Decision, Followed, Progress, Wait};
 
     fn waiting(run: RunId, change: impl FnOnce(&mut Decision)) -> Entry {
-        let mut plan =
-            Decision { approvers: None, warnings: [].into(), is_destructive: false, reviewed_in: Some(1) };
+        let mut plan = Decision { reviewed_in: Some(1), ..Decision::default() };
         change(&mut plan);
         Entry::new(
             "app",

@@ -1,6 +1,7 @@
 //! What a comment knows about one run.
 
 use checks::Check;
+use lifecycle::Failure;
 use review::PlanDiff;
 
 use crate::failure::{fatal_hook, location};
@@ -35,9 +36,10 @@ impl Details {
         self.checks.iter().any(|check| check.result.is_failure())
     }
 
-    /// Adds the run's masked error. A message can quote values, so without those only its place is shown.
-    pub fn add_error(&mut self, error: &str) {
-        let location = location(error);
+    /// Adds the run's error, masked. A message can quote values, so without those only its place is shown.
+    pub fn add_error(&mut self, failure: &Failure, mask: impl Fn(String) -> String) {
+        let location = location(failure, &mask);
+        let error = mask(failure.to_string());
         // The table of checks says as much, unless the error has a place or advice.
         if fatal_hook(&self.checks).is_some() && location.is_none() && !error.contains('\n') {
             return;

@@ -35,14 +35,9 @@ pub fn result_after_merge(entry: &Entry, names_people: bool, is_listed: &dyn Fn(
             clause(sentence) + &of.unwrap_or_default() + &entry.later_commit()
         }
         Some(Wait::Decision(plan)) => {
-            let mut text = match (&plan.approvers, status.split_once(": ")) {
-                (Some(approvers), Some((_, changes))) if names_people => {
-                    format!("{}: {changes}", clause(approvers))
-                }
-                _ => status,
-            };
+            let approvers = plan.approvers.as_deref().filter(|_| names_people).map(clause);
+            let mut text = entry.decision_after_merge(plan, approvers.as_deref());
             for warning in plan.warnings.values() {
-                text = text.replace(&format!("; {warning}"), "");
                 let _ = write!(text, "<br>⚠️ {}", text::sentence(warning));
             }
             text

@@ -1,10 +1,14 @@
+use std::convert::identity;
+
 use checks::{Check, Finding, Level, Place, Report, Source, Summary, Verdict};
 use lifecycle::id::RunId;
+use lifecycle::{Failure, PLAN_STEP};
 use review::PlanDiff;
 use serde_json::{Value, json};
 use vcs_types::StatusState;
 
 use super::*;
+use crate::failure::tests::failure;
 use crate::{Decision, Followed, Progress, Wait};
 
 fn entry(workspace: &str, state: StatusState, description: &str, wait: Option<Wait>) -> &'static Entry {
@@ -54,8 +58,7 @@ fn comment<'a>(plans: Vec<Row<'a>>, applies: Vec<Row<'a>>) -> Comment<'a> {
 
 /// A plan that matches the review of pull request 1, before `change` is applied to it.
 fn waiting(workspace: &str, change: impl FnOnce(&mut Decision)) -> &'static Entry {
-    let mut plan =
-        Decision { approvers: None, warnings: [].into(), is_destructive: false, reviewed_in: Some(1) };
+    let mut plan = Decision { changes: "1 to add".into(), reviewed_in: Some(1), ..Decision::default() };
     change(&mut plan);
     entry(workspace, StatusState::Pending, "Waiting for approval: 1 to add", Some(Wait::Decision(plan)))
 }
@@ -109,8 +112,8 @@ fn values_appear_only_for_the_workspaces_that_show_them() {
     let mut open = details_of(&[replicas(20)], true);
     let mut closed = details_of(&[replicas(77)], false);
     for (details, word) in [(&mut open, "shown"), (&mut closed, "SECRET")] {
-        details
-            .add_error(&format!("terraform plan exited with 1: Invalid, on main.tf line 11\n{word} detail"));
+        let messages = vec![format!("{word} detail")];
+        details.add_error(&Failure { messages, ..failure(PLAN_STEP, &["Invalid"], "main.tf") }, identity);
         let summary = Summary { line: format!("{word} line"), text: format!("{word} text"), url: None };
         details.checks =
             vec![hook("scan", Verdict::Failed, Report { summary, ..finding(&format!("{word} finding")) })];
@@ -120,7 +123,7 @@ fn values_appear_only_for_the_workspaces_that_show_them() {
     for expected in [
         "-   replicas = 2\n+   replicas = 20\n",
         "!          shown detail\n",
-        "! error    main.tf line 11\n",
+        "! error    main.tf line 3\n",
         "❌ failed in `closed` and `open`: 2 errors",
         "`open`: shown line",
         "`open`: shown finding (`rule-7`), [`a\\|b/main.tf:41`](https://forge.example/files/a%7Cb/main.tf#L41)",
@@ -163,10 +166,10 @@ fn results_are_folded_unless_one_has_a_remark() {
 
 #[test]
 fn error_of_a_hook_is_shown_only_if_it_adds_to_the_check() {
-    for (error, lines) in [("lint exited with 1", 0), ("lint exited with 1: Invalid, on main.tf line 3", 1)] {
+    for (errors, lines) in [(&[][..], 0), (&["Invalid"], 1)] {
         let checks = vec![hook("lint", Verdict::Failed, Report::default())];
         let mut details = Details { has_values: true, checks, ..Details::default() };
-        details.add_error(error);
+        details.add_error(&failure("lint", errors, "main.tf"), identity);
         assert_eq!(details.lines.len(), lines);
     }
 }
@@ -185,7 +188,7 @@ fn values_and_reports_cannot_become_markup() {
     let before = json!({ "script": format!("{hostile}\nold") });
     let after = json!({ "script": format!("{hostile}\nnew") });
     let mut details = details_of(&[resource("update", "a.b", before, after)], true);
-    details.add_error(hostile);
+    details.add_error(&hostile.to_owned().into(), identity);
     let summary = Summary { line: hostile.to_owned(), text: hostile.to_owned(), url: None };
     details.checks = vec![hook("a|b", Verdict::Failed, Report { summary, ..finding(hostile) })];
     let (text, _) = comment(vec![row("a", &details)], vec![]).render();

@@ -1,7 +1,7 @@
 //! What the records of pushes and pull requests know about a run.
 
+use lifecycle::Refresh;
 use lifecycle::id::{ChangeId, RunId};
-use lifecycle::refresh::{Refresh, as_unrefreshed};
 use serde::{Deserialize, Serialize};
 use vcs_types::Outcome;
 
@@ -31,7 +31,6 @@ pub struct Followed {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_applied: bool,
     /// The refresh that its status is labelled with.
-    #[serde(rename = "is_unrefreshed", with = "as_unrefreshed")]
     #[serde(default, skip_serializing_if = "Refresh::is_full")]
     pub refresh: Refresh,
     /// Set for a failure that need not block a pull request.

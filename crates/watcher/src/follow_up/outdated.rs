@@ -55,7 +55,7 @@ async fn was_replaced(store: &Records, run: &Run) -> Result<bool, store::Error> 
         return Ok(false);
     }
     // The daemon ends a plan for a newer commit, whose run has no record of it. If the end is a failure, it has an error.
-    if run.error.is_none() && store.was_dropped_by_daemon(run).await? {
+    if run.failure.is_none() && store.was_dropped_by_daemon(run).await? {
         return Ok(true);
     }
     Ok(store.runs_after(run, MAX_SEARCHED).await?.iter().any(|later| replaces(later, run)))

@@ -25,7 +25,7 @@ pub(super) async fn fire(
             // Not every reader of the triggered run may know this workspace. Its cause names it for those who may.
             let message = "Triggered by an upstream apply".to_owned();
             let mut targets = targets(context, workspace).await?;
-            if run.plan.as_ref().is_some_and(|plan| plan.may_change_outputs()) {
+            if run.plan.as_ref().is_some_and(|plan| plan.facts.may_change_outputs()) {
                 let registry = context.repositories().registry().await?;
                 let mut readers = registry.readers.descendants(workspace.id);
                 readers.retain(|id| registry.readers.parents(*id).contains(&workspace.id));

@@ -62,8 +62,9 @@ pub(super) async fn group(
         true => api.watcher().ignored_drift(None).await?,
         false => HashMap::new(),
     };
-    let has_changes =
-        |run: &Run| run.state.waits_for_person() || run.plan.as_ref().is_some_and(|plan| plan.has_changes);
+    let has_changes = |run: &Run| {
+        run.state.waits_for_person() || run.plan.as_ref().is_some_and(|plan| plan.facts.has_changes)
+    };
     // A plan without changes can still have warnings.
     let is_read = |run: &Run| {
         wanted.groups && has_changes(run)

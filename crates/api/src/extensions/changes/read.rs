@@ -32,7 +32,7 @@ pub(super) const LIST_PARAMETERS: [Parameter; 2] = [
 
 pub(super) const REVIEW_PARAMETERS: [Parameter; 4] = [
     Parameter::new("groups", "Set to false to skip the groups of whole plans."),
-    Parameter::new("edits", "Set to true for the plans' distinct edits, their warnings and their checks."),
+    Parameter::new("edits", "Set to true for the plans' distinct edits, their warnings, checks and errors."),
     plan_diffs::ADDRESS,
     plan_diffs::ACTION,
 ];
@@ -123,10 +123,13 @@ pub(super) async fn review(on: InChange, ask: AuthorizedRequest) -> Result<Plain
     let mut rows = Vec::with_capacity(runs.len());
     let checked = Vec::from_iter(runs.iter().filter(|_| with_edits).map(|(run, _)| *run));
     let checks = engine.checks(&checked).await?;
+    let failed = runs.iter().filter(|(run, _)| with_edits && run.failure.is_some());
+    let settings = engine.public_settings(&Vec::from_iter(failed.map(|(_, workspace)| *workspace))).await?;
     for (index, ((run, workspace), examined)) in runs.iter().zip(&examined).enumerate() {
         let (level, depends_on) = place(run).clone();
         let mut row = ChangeRun { level, depends_on, ..rows::of(reader, run, workspace, examined).await? };
         row.policies = checks.get(index).and_then(|checks| rows::named_policies(checks)).or(row.policies);
+        row.errors = if with_edits { rows::errors(run, settings.get(&workspace.id)) } else { None };
         rows.push(row);
     }
     let undecided = reader

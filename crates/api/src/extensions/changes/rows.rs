@@ -1,11 +1,11 @@
 //! Describes one run of a change.
 
 use checks::{Check, Source, Verdict};
-use engine::ReviewStatus;
+use engine::{PublicSettings, ReviewStatus};
 use lifecycle::obstacle::POLICY_FAILED;
 use lifecycle::wire as status;
 use store::{PolicyCounts, Run, Workspace};
-use wire::{ChangeRun, Offer, RunState};
+use wire::{ChangeRun, Offer, RunErrors, RunState};
 
 use super::super::overrides;
 use crate::document::commit::files_url;
@@ -52,7 +52,8 @@ pub(super) async fn of(
         files_url: files_url(run),
         ignored: Vec::new(),
         has_failed_hook: run.has_failed_hook(),
-        error: run.error.as_deref().map(first_line),
+        error: run.error().as_deref().map(first_line),
+        errors: None,
         depends_on: Vec::new(),
         level: 0,
         destructive: counts.is_some_and(|counts| counts.is_destructive()),
@@ -64,6 +65,14 @@ pub(super) async fn of(
         can_queue: access.allows(Action::QueueRun),
         can_discard,
     })
+}
+
+/// What a user must fix, if the run has a failure.
+pub(super) fn errors(run: &Run, settings: Option<&PublicSettings>) -> Option<RunErrors> {
+    let diagnostics = run.failure.as_ref()?.errors();
+    let settings = settings.filter(|settings| !settings.command_options.terragrunt);
+    let directory = settings.map(|settings| settings.working_directory.clone());
+    Some(RunErrors { directory, diagnostics })
 }
 
 fn counted_policies(counts: PolicyCounts) -> Option<String> {

@@ -29,11 +29,11 @@ pub(super) struct Parts<'m> {
 }
 
 /// What the runs of a group have in common.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Bond<'r> {
+#[derive(Clone, PartialEq, Eq, Hash)]
+enum Bond {
     Change(ChangeId),
     /// Scheduled runs belong to no change, but an expired credential fails them all.
-    Error(&'r str),
+    Error(String),
     DriftCheck,
     Alone(RunId),
 }
@@ -49,11 +49,12 @@ impl Member<'_> {
         self.run.entry().fetch == Fetch::Due
     }
 
-    pub(super) fn error(&self) -> Option<&str> {
-        self.run.error.as_deref().filter(|_| self.step.turn == Turn::Problem).map(str::trim)
+    pub(super) fn error(&self) -> Option<String> {
+        let error = self.run.error().filter(|_| self.step.turn == Turn::Problem)?;
+        Some(error.trim().to_owned())
     }
 
-    fn bond(&self) -> Bond<'_> {
+    fn bond(&self) -> Bond {
         match (self.run.options.change, self.error()) {
             (Some(change), _) => Bond::Change(change),
             (None, Some(error)) => Bond::Error(error),

@@ -122,7 +122,8 @@ fn consent(applied: &Group<'_>) -> String {
 
 fn failure(lead: &Member<'_>, failed: &Group<'_>, held: usize) -> String {
     let errors = BTreeSet::from_iter(failed.iter().map(|member| member.error()));
-    let error = Vec::from_iter(lead.error().unwrap_or(&lead.step.sentence).split_whitespace()).join(" ");
+    let error = lead.error().unwrap_or_else(|| lead.step.sentence.clone());
+    let error = Vec::from_iter(error.split_whitespace()).join(" ");
     let error = format!("{error:.MAX_ERROR_CHARS$}");
     let error = match (failed.len(), errors.len()) {
         (1, _) => error,

@@ -62,7 +62,7 @@ impl From<AgentError> for ApiError {
             AgentError::Rejected(why) => Self::not_supported(why),
             AgentError::Withdrawn => Self::conflict(error.to_string()),
             AgentError::Store(error) => error.into(),
-            AgentError::Stage(error) => Self::failure(store::Outage::in_message(&error.to_string()), &error),
+            AgentError::Stage(error) => Self::failure(store::Outage::of_stage(&error), &error),
         }
     }
 }

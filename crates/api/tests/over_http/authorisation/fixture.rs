@@ -83,14 +83,8 @@ impl Fixture {
             commit: Some(commit),
         };
         let version = store.put_configuration_version(configuration, uploaded, now).await.unwrap();
-        let plan = PlanSummary {
-            engine: None,
-            refresh: None,
-            additions: 1,
-            destructions: 0,
-            plan_digest: blob.digest,
-            ..plan_with_changes(blob.digest)
-        };
+        let mut plan = PlanSummary { plan_digest: blob.digest, ..plan_with_changes(blob.digest) };
+        plan.facts.counts = lifecycle::Counts { additions: 1, ..Default::default() };
         let set = json!({ "name": "rules", "engine": "rego", "policies": [] });
         let report =
             policy::PolicyReport::new(vec![serde_json::from_value(set).unwrap()], std::time::Duration::ZERO);

@@ -339,35 +339,14 @@ async fn launch(
 
 /// A plan that adds two resources and destroys one.
 pub fn plan_with_changes(json: store::Digest) -> PlanSummary {
-    PlanSummary {
-        engine: None,
-        refresh: None,
-        provider_schemas: None,
-        state: None,
-        generated_configuration: false,
+    let counts = lifecycle::Counts { additions: 2, destructions: 1, ..Default::default() };
+    let facts = lifecycle::PlanFacts {
         has_changes: true,
-        additions: 2,
-        changes: 0,
-        destructions: 1,
-        imports: 0,
-        forgets: Some(0),
-        moves: Some(0),
-        plan_digest: store::Digest::of(b"plan"),
-        plan_json: Some(json),
-        masked_plan_json: None,
-        diff: None,
-        destroys_all: false,
-        inputs: Vec::new(),
-        changed_outputs: None,
-        changed_versions: Vec::new(),
-        claim_warnings: Some(Vec::new()),
-        approvals: Box::default(),
-        plain_variables: None,
-        plan_excerpt: None,
-        reviewed: None,
-        basis: None,
+        counts,
         terraform_version: "1.11.4".into(),
-    }
+        ..Default::default()
+    };
+    PlanSummary { plan_json: Some(json), ..PlanSummary::new(facts, store::Digest::of(b"plan")) }
 }
 
 fn copy(from: &[PathBuf], to: &Path) {

@@ -82,7 +82,7 @@ impl World {
             let violations = [
                 (!shown_state.waits_for_person(), "had no plan when it was reviewed"),
                 (was_warned, "has a warning"),
-                (stored.plan.unwrap().destructions > 0, "is destructive"),
+                (stored.plan.unwrap().facts.counts.destructions > 0, "is destructive"),
                 (is_outdated, "is outdated"),
             ];
             if let Some((_, why)) = violations.iter().find(|(applies, _)| *applies) {

@@ -286,6 +286,6 @@ fn lock_stops_confirmed_apply() {
         CONFIRM,
     ]));
     world.perform(&[InterruptAdoption, Heal]).recover_and_verify();
-    let error = world.find_run(run.id).unwrap().error.unwrap();
+    let error = world.find_run(run.id).unwrap().error().unwrap();
     assert!(error.contains("the workspace is locked"), "{error}");
 }

@@ -206,7 +206,13 @@ impl TestDaemon {
     pub fn reaches(&self, run: RunId, state: State) -> Run {
         let found = self
             .until_run(run, &format!("{run} is {state:?}"), |run| run.state == state || run.state.is_final());
-        assert_eq!(found.state, state, "{}\n{}", found.error.as_deref().unwrap_or_default(), self.describe());
+        assert_eq!(
+            found.state,
+            state,
+            "{}\n{}",
+            found.error().as_deref().unwrap_or_default(),
+            self.describe()
+        );
         found
     }
 

@@ -191,7 +191,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
             workspace.settings.requires_review = true;
             return [1, 1, 0, 0, 1, 1, 0, 0, 0];
         }
-        ReasonKind::Destroys => plan.destroys_all = true,
+        ReasonKind::Destroys => plan.facts.destroys_all = true,
         ReasonKind::UpstreamDoubt => {
             let suspicion = Suspicion {
                 run: id(1),
@@ -202,7 +202,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         }
         ReasonKind::UnreviewedDestruction => {
             baseline.verdicts.accept("1");
-            (workspace.settings.requires_review, plan.destroys_any) = (true, true);
+            (workspace.settings.requires_review, plan.facts.counts.destructions) = (true, 1);
             return [0, 0, 0, 0, 1, 1, 0, 0, 0];
         }
         ReasonKind::Dependents => run.relations.dependents.push("app".into()),

@@ -36,8 +36,12 @@ fn consent_rules_hold_for_all_combinations() {
                 workspace.settings.auto_apply = settings;
                 workspace.flags.extend(restored.then(|| flag(Kind::Restored)));
                 run.facts.consent = Consent::of(requester, queued);
-                run.plan =
-                    Some(PlanSnapshot { creator_may_apply, destroys_all, upload, ..PlanSnapshot::default() });
+                run.plan = Some(PlanSnapshot {
+                    creator_may_apply,
+                    facts: lifecycle::PlanFacts { destroys_all, ..Default::default() },
+                    upload,
+                    ..PlanSnapshot::default()
+                });
                 let expected = creator_may_apply
                     && !restored
                     && allowed.contains(&upload)
@@ -65,7 +69,7 @@ fn matching_review_replaces_only_auto_apply_setting() {
         (workspace.settings.auto_apply.user_runs, workspace.settings.requires_review) = (user_runs, true);
         workspace.flags.extend(restored.then(|| flag(Kind::Restored)));
         let plan = run.plan.as_mut().unwrap();
-        (plan.review, plan.destroys_all) =
+        (plan.review, plan.facts.destroys_all) =
             (Some(Review { number: 7, matches, refresh: Refresh::Full }), destroys_all);
         readiness::of(&workspace, &run).confirmations
     };
