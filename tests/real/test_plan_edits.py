@@ -89,6 +89,8 @@ def test_guide(daemon, clone):
     write_files(clone.directory, {"modules/app/main.tf": MODULE.replace("input", "inptu")})
     _, review = plan(daemon, clone.directory, "--detailed-exitcode", status=1)
     assert review["errors"] == [json.loads(blocks(GUIDE, "json")[0])]
+    shown = daemon.cli("--json", "change", "show", review["id"]).stdout
+    assert json.loads(shown)["errors"] == review["errors"]
     text = daemon.cli("plan", "dev", cwd=clone.directory, status=1).stdout
     assert "modules/app/main.tf:2: Unsupported argument" in text
 

@@ -154,3 +154,20 @@ async fn change_respects_ordering_policies_and_visibility() {
     assert_eq!(each(&json_of(&world, "search terraform_data")["workspaces"], "workspace"), json!(["vault"]));
     fails(&world, "reader", "search terraform", 0, "no workspaces match");
 }
+
+#[tokio::test]
+async fn change_lists_each_distinct_error_once() {
+    let misspelled = "resource \"terraform_data\" \"a\" {\n  inptu = 1\n  outptu = 2\n}\n";
+    let setup = Setup::new().workspace("app-a", misspelled).workspace("app-b", misspelled);
+    let world =
+        setup.workspace("app-c", terraform::BROKEN_APPLY).workspace("app-d", terraform::SIMPLE).start();
+    let (status, text, _) = piped(&world, "owner", "run start app-* --auto-apply --follow", "");
+    assert_eq!(status, 1, "{text}");
+
+    let errors = json_of(&world, "change show latest")["errors"].take();
+    assert_eq!(each(&errors, "file"), json!(["main.tf", "main.tf", "main.tf"]));
+    assert_eq!(each(&errors, "line"), json!([2, 3, 8]));
+    assert_eq!(each(&errors, "workspaces"), json!([["app-a", "app-b"], ["app-a", "app-b"], ["app-c"]]));
+    assert_eq!(errors[0]["summary"], "Unsupported argument");
+    assert!(errors[2]["detail"].as_str().unwrap().contains("about to fail"), "{errors}");
+}
