@@ -126,19 +126,20 @@ impl<'a> Fields<'a> {
             help = format!("did you mean {}? ", quoted(near));
             self.attempted.push(near);
         }
+        let mut lists = Vec::new();
         for (kind, entries) in [("attribute", schema.attributes), ("block", schema.blocks)] {
             if !entries.is_empty() {
                 let plural = if entries.len() == 1 { "its only" } else { "its" };
                 let s = if entries.len() == 1 { "" } else { "s" };
-                help += &format!(
-                    "{plural} {kind}{s}: {}; ",
+                lists.push(format!(
+                    "{plural} {kind}{s}: {}",
                     listed(entries.iter().map(|entry| entry.name), "and")
-                );
+                ));
             }
         }
         let message = format!("{} has no {kind} {}", schema.description, quoted(name));
         let issue = Issue::error(code, span, message).label("not known here");
-        context.report(issue.help(help.trim_end_matches("; ")));
+        context.report(issue.help(help + &lists.join("; ")));
     }
 
     /// Whether `name` was already reported as misspelled or in the wrong form.

@@ -75,10 +75,17 @@ async fn assert_results(kept: &Kept) {
         "/data/attributes/signalbox/has-failed-hook",
     ];
     assert_same(kept, "v2/runs/", &results).await;
-    for part in ["misplanned", "mistaken", "provisional"] {
-        let path = format!("signalbox/v1/runs/{}/plan-errors", kept.answers.runs[part]);
-        let found = kept.document(&path).await;
-        assert!(found[0].is_object() && has(&found, &kept.answers.whole[&path]), "{part}: {found}");
+    for part in ["mistaken", "provisional"] {
+        let run = kept.run(part).await.unwrap();
+        let recorded = &kept.answers.whole[&format!("signalbox/v1/runs/{}/plan-errors", run.id)][0];
+        let change = run.signalbox.change.as_ref().unwrap();
+        let change =
+            kept.document(&format!("signalbox/v1/organizations/acme/changes/{change}?edits=true")).await;
+        let row = change["runs"].as_array().unwrap().iter().find(|row| row["id"] == run.id).unwrap();
+        let found = &row["errors"]["diagnostics"][0];
+        assert_eq!([&found["summary"], &found["detail"]], [&recorded["summary"], &recorded["detail"]]);
+        let place = format!("on main.tf line {}", found["location"]["line"]);
+        assert!(recorded["location"].as_str().unwrap().contains(&place), "{part}: {found}");
     }
     for part in ["misplanned", "mistaken", "provisional", "uninitialized", "hooked", "failed", "killed"] {
         assert!(kept.run(part).await.unwrap().error().is_some(), "{part}");

@@ -86,8 +86,6 @@ def stored_part(path, answer):
         return answer["applies"]
     if path.endswith("/status"):
         return [[flag[name] for name in ("code", "by", "at", "run")] for flag in answer["flags"]]
-    if path.endswith("/plan-errors"):
-        return [[error["summary"], error["detail"]] for error in answer]
     if path.startswith("v2/workspaces/"):
         return [answer["data"]["attributes"]["signalbox"].get(name) for name in LOCATION]
     if path.startswith("v2/runs/"):

@@ -70,7 +70,7 @@ def record(story: Story) -> dict[str, Any]:
                 logs[paths[-1]] = log(daemon, paths[-1])
     whole.append(f"signalbox/v1/workspaces/{story.workspace_id('payments')}/effective-variables")
     for id in story.runs.values():
-        whole += [f"signalbox/v1/runs/{id}/{part}" for part in ("approvals", "origin", "plan-errors")]
+        whole += [f"signalbox/v1/runs/{id}/{part}" for part in ("approvals", "origin")]
     assert document(daemon, APPLIES)["next"] is None, "the record of applies has a second page"
     return {
         "runs": story.runs,

@@ -9,7 +9,7 @@ use lifecycle::obstacle::Obstacle;
 use lifecycle::queue::{ForceExecuteError, is_applying, runs_to_preempt};
 use lifecycle::readiness::{Blocker, Readiness};
 use lifecycle::{Event, Illegal, Stage, State, step};
-use store::{Run, Waiver, Workspace};
+use store::{Run, Workspace};
 
 use super::effect::{self, Effect};
 use super::request::{Request, Wanted, check_reason};
@@ -169,32 +169,6 @@ impl Engine {
         Box::pin(self.decide(caller, run, request)).await.map(drop)
     }
 
-    /// Lets a pending run start without waiting for other workspaces.
-    ///
-    /// # Errors
-    /// [`Refusal`]: no such run, no permission to apply, or the run waits for no other workspace.
-    pub async fn release_run(
-        &self,
-        caller: Principal<'_>,
-        run: RunId,
-        comment: Option<String>,
-    ) -> Result<(), Refusal> {
-        self.decide_with_comment(caller, run, Wanted::Lift(Obstacle::Order), comment).await.map(drop)
-    }
-
-    /// Lets a pull request be merged although this plan failed.
-    ///
-    /// # Errors
-    /// [`Refusal`]: no such run, no permission to apply, or the run is not waivable.
-    pub async fn waive_failure(
-        &self,
-        caller: Principal<'_>,
-        run: RunId,
-        comment: Option<String>,
-    ) -> Result<(), Refusal> {
-        self.decide_with_comment(caller, run, Wanted::Lift(Obstacle::Failure), comment).await.map(drop)
-    }
-
     /// Moves a pending run to the front by discarding or canceling the runs ahead of it. `comment` is recorded in their
     /// journals. Never stops an apply that has started.
     ///
@@ -232,27 +206,18 @@ impl Engine {
         obstacle: Obstacle,
     ) -> Result<(), Refusal> {
         let run = subject.run;
-        let outdated = "this is not the current plan of an open pull request";
         let why = match obstacle {
             Obstacle::Queue => return self.may_lift(subject.caller, subject, obstacle),
             Obstacle::Freezes | Obstacle::Rules | Obstacle::Fetch => {
                 return self.may_confirm_despite(subject.caller, subject, run.state, obstacle);
             }
             _ if subject.has(obstacle) => return Ok(()),
-            Obstacle::Order => &format!("{} is not waiting for an upstream workspace", run.id),
             Obstacle::Policies => match self.pull_request_override(run).await? {
                 None => return Err(Illegal { state: run.state, event: Event::Override }.into()),
                 Some(PullRequestOverride::Done) => "the policies have already been overridden",
-                Some(_) => outdated,
+                Some(_) => "this is not the current plan of an open pull request",
             },
-            Obstacle::Failure => match self.waiver_status(run, Waiver::Failure).await? {
-                None => "only the failed plan of a pull request can be waived",
-                Some(_) if run.state != State::PlanErrored(Stage::Plan) => {
-                    "only a failure of the plan itself can be waived, not one of a policy or a run task"
-                }
-                Some(PullRequestOverride::Done) => "the failure has already been waived",
-                Some(_) => outdated,
-            },
+            Obstacle::Order | Obstacle::Failure => "only an override with its code lifts this wait",
         };
         Err(Refusal::Conflict(why.to_owned()))
     }

@@ -475,8 +475,8 @@ async fn check_workspaces(config: &Config, findings: &mut Findings) {
         Err(error) => return findings.bad("workspaces", error.to_string(), "run `signalbox doctor --deep`"),
     };
     for workspace in workspaces {
-        let notice = workspace.notice().unwrap_or_default();
-        let (problem, fix) = notice.split_once("; ").unwrap_or((&notice, "see docs/guides/workspaces.md"));
+        let problem = workspace.notice().unwrap_or_default();
+        let fix = "see docs/guides/workspaces.md";
         match workspace.hold_reason() {
             Some(_) => findings.bad("workspaces", problem, fix),
             None => findings.warn("workspaces", problem, fix),

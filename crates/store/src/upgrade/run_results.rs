@@ -69,9 +69,15 @@ fn failure(sentence: &str) -> Value {
     if failed_hook.is_some() {
         lines.pop();
     }
-    let step = lines.first().and_then(|line| step(line));
+    let mut step = lines.first().and_then(|line| step(line));
     if step.is_some() {
         lines.remove(0);
+    }
+    // Nothing marks where an error's detail ends, and where advice starts.
+    if let Some(error) = step.as_mut().and_then(|step| step["diagnostics"].get_mut(0))
+        && !lines.is_empty()
+    {
+        error["detail"] = std::mem::take(&mut lines).join("\n").into();
     }
     let after_blob = sentence.split(" as blob ").skip(1);
     let saved_states = after_blob.filter_map(|rest| rest.get(..64)?.parse::<crate::Digest>().ok());

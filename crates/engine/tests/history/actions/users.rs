@@ -5,6 +5,7 @@ use std::time::Duration;
 use authz::Principal;
 use engine::{Engine, Refusal, RunAction, RunRequest, StatePush};
 use lifecycle::id::{OrganizationId, RunId};
+use lifecycle::obstacle::Obstacle;
 use lifecycle::{PlanOptions, State};
 use store::{PageRequest, RunOptions, StateVersion};
 
@@ -58,7 +59,7 @@ impl World {
             Operation::Waive => {
                 let run =
                     newest(0, |run| is_of_pull_request(run) && matches!(run.state, State::PlanErrored(_)))?;
-                self.call_engine(async |engine| engine.waive_failure(OWNER, run, None).await).ok()?;
+                self.call_engine(async |engine| lift(engine, run, Obstacle::Failure).await).ok()?;
                 self.oracle.overridden.insert(run);
                 self.oracle.count("waived failures");
             }
@@ -71,7 +72,7 @@ impl World {
                             || self.oracle.seen(run.id).is_queued_undo()
                     })?
                     .id;
-                self.call_engine(async |engine| engine.release_run(OWNER, run, None).await).ok()?;
+                self.call_engine(async |engine| lift(engine, run, Obstacle::Order).await).ok()?;
                 self.oracle.released.insert(run);
                 self.oracle.accept_taints(&self.outside.lock(), run);
                 self.oracle.count("releases");
@@ -332,4 +333,13 @@ pub fn run_request(asked: Request) -> RunRequest {
 
 fn is_of_pull_request(run: &RunFacts) -> bool {
     !run.is_full() && matches!(run.origin, Origin::PullRequest | Origin::WorkingTree | Origin::Retry)
+}
+
+/// Overrides an obstacle by one of its codes, as a user does.
+async fn lift(engine: &Engine, run: RunId, obstacle: Obstacle) -> Result<(), Refusal> {
+    let (run, workspace) = engine.run_for(OWNER, run, lifecycle::access::Action::Read).await?;
+    let readiness = engine.readiness(OWNER, &[(&run, &workspace)]).await?.remove(0);
+    let mut codes = Obstacle::among(&readiness).into_iter().chain(Obstacle::FAILURES);
+    let code = codes.find(|(_, own)| *own == obstacle).map(|(code, _)| code.to_owned());
+    engine.override_run(OWNER, run.id, code.as_slice(), "It may go ahead", None).await
 }
