@@ -7,7 +7,6 @@ use serde::de::IgnoredAny;
 
 use crate::Json;
 use crate::layout::{Edit, is_unknown};
-use crate::line::COMPUTED;
 use crate::tree::{Leaf, Node};
 
 /// The attributes that a plan's configuration sets.
@@ -88,7 +87,7 @@ pub(crate) fn mark(edits: &mut [Edit], resource: &Node, is_unset: &dyn Fn(&str) 
             && line.note.is_empty()
             && is_unset(name)
         {
-            COMPUTED.clone_into(&mut line.note);
+            line.is_computed = true;
         }
     }
 }

@@ -9,7 +9,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use serde::{Deserialize, Serialize};
 
 use crate::document::{self, MAX_INLINE_LEN, is_document};
-use crate::line::FORCES;
+use crate::line::ARROW;
 use crate::notation::{self, is_identifying, short};
 use crate::pairing::Move;
 use crate::placeholder::Placeholders;
@@ -146,6 +146,13 @@ impl Layout {
         }
     }
 
+    fn force_replacement(&mut self, start: usize, depth: usize) {
+        self.annotate(start, depth, "forces replacement");
+        for (line, _) in &mut self.lines[start..] {
+            line.forces_replacement |= line.depth == depth;
+        }
+    }
+
     /// Like [`Self::annotate`], for a position. That differs between workspaces, so it is no part of the shape.
     fn annotate_position(&mut self, start: usize, depth: usize, note: &str) {
         let lines = self.lines[start..].iter_mut().filter(|(line, _)| line.depth == depth);
@@ -216,7 +223,7 @@ impl Layout {
                         members.map(|(key, value)| (key.clone(), Node::Same(value.clone()))).collect();
                     self.block(name, LineKind::Changed, &flattened(&same), depth);
                     if item.forces_replacement {
-                        self.annotate(start, depth, FORCES);
+                        self.force_replacement(start, depth);
                     }
                 }
                 node => self.node(name, node, depth),
@@ -315,19 +322,18 @@ impl Layout {
             }
         }
         if items.iter().any(|item| matches!(&item.node, Node::Leaf(leaf) if leaf.forces_replacement)) {
-            self.annotate(start, depth, FORCES);
+            self.force_replacement(start, depth);
         }
     }
 
     fn leaf(&mut self, name: Name<'_>, leaf: &Leaf, depth: usize) {
         let start = self.lines.len();
         self.values(name, leaf.before.as_ref(), leaf.after.as_ref(), depth);
-        for (is, note) in
-            [(leaf.forces_replacement, FORCES), (leaf.only_sensitivity, "only sensitivity changes")]
-        {
-            if is {
-                self.annotate(start, depth, note);
-            }
+        if leaf.forces_replacement {
+            self.force_replacement(start, depth);
+        }
+        if leaf.only_sensitivity {
+            self.annotate(start, depth, "only sensitivity changes");
         }
     }
 
@@ -343,7 +349,7 @@ impl Layout {
             }
             (Some(_), Some(_)) => {
                 let (arrow, long) = match after {
-                    Some(after) if is_short(after) => (format!(" -> {}", short(after)), None),
+                    Some(after) if is_short(after) => (format!("{ARROW}{}", short(after)), None),
                     after => (String::new(), after),
                 };
                 self.push(name, "", Line::new(LineKind::Changed, depth, name.text() + &arrow));
@@ -377,14 +383,15 @@ impl Layout {
     fn inline(&mut self, name: Name<'_>, before: Option<String>, after: Option<String>, depth: usize) {
         let kind = LineKind::of_sides(before.is_some(), after.is_some());
         let (old, new) = match (before, after) {
-            (Some(before), Some(after)) if before != after => (before + " -> ", after),
+            (Some(before), Some(after)) if before != after => (before + ARROW, after),
             (before, after) => (before.or(after).unwrap_or_default(), String::new()),
         };
         let text = format!("{} = {old}{new}", name.text());
         let emphasis =
             if new.is_empty() || new == UNKNOWN { 0..0 } else { text.len() - new.len()..text.len() };
+        let old_value_at = (!emphasis.is_empty()).then(|| emphasis.start - old.len());
         let identity = if depth > 0 && is_identifying(name.path) { old + &new } else { String::new() };
-        self.push(name, &identity, Line { emphasis, ..Line::new(kind, depth, text) });
+        self.push(name, &identity, Line { emphasis, old_value_at, ..Line::new(kind, depth, text) });
     }
 
     fn texts(&mut self, name: Name<'_>, before: Option<&str>, after: Option<&str>, depth: usize) {

@@ -5,14 +5,12 @@ use std::ops::Range;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The note of a line whose change forces a replacement.
-pub(crate) const FORCES: &str = "forces replacement";
-
-/// The note of a line whose value only the provider sets, and that merely becomes unknown.
-pub(crate) const COMPUTED: &str = "computed";
+/// Stands between the old and the new value of a line.
+pub(crate) const ARROW: &str = " -> ";
 
 /// A line of a diff. It belongs to the nearest earlier line with a smaller depth.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
 #[schemars(rename = "DiffLine")]
 pub struct Line {
     /// What happens to the line.
@@ -28,6 +26,15 @@ pub struct Line {
     /// A remark, such as `forces replacement`. For folded lines, what they are.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub note: String,
+    /// In `name = old -> new`, the byte at which the old value starts. The emphasis is the new one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_value_at: Option<usize>,
+    /// Whether its change forces a replacement.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub forces_replacement: bool,
+    /// Whether only the provider sets its value, which merely becomes unknown.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_computed: bool,
 }
 
 /// The kind of a diff line.
@@ -76,7 +83,16 @@ impl LineKind {
 
 impl Line {
     pub(crate) const fn new(kind: LineKind, depth: usize, text: String) -> Self {
-        Self { kind, depth, text, emphasis: 0..0, note: String::new() }
+        Self {
+            kind,
+            depth,
+            text,
+            emphasis: 0..0,
+            note: String::new(),
+            old_value_at: None,
+            forces_replacement: false,
+            is_computed: false,
+        }
     }
 
     /// The printable text before, in and after the emphasis.
@@ -91,21 +107,11 @@ impl Line {
 
     /// Divides `name = old -> new` into a removed line and an added one.
     pub(crate) fn sides(&self) -> Option<[Self; 2]> {
-        let is_inline = self.kind == LineKind::Changed && self.emphasis.end == self.text.len();
-        let (old, new) = self.text.split_at_checked(self.emphasis.start).filter(|_| is_inline)?;
-        let old = old.strip_suffix(" -> ")?;
-        let (name, _) = old.split_once(" = ")?;
-        let added = Self::new(LineKind::Added, self.depth, format!("{name} = {new}"));
-        Some([
-            Self::new(LineKind::Removed, self.depth, old.to_owned()),
-            Self { note: self.note.clone(), ..added },
-        ])
-    }
-
-    /// Whether the line's change forces a replacement.
-    #[must_use]
-    pub fn forces_replacement(&self) -> bool {
-        self.note.split(", ").any(|note| note == FORCES)
+        let name = self.text.get(..self.old_value_at?)?;
+        let (old, new) = self.text.split_at_checked(self.emphasis.start)?;
+        let removed = Self::new(LineKind::Removed, self.depth, old.strip_suffix(ARROW)?.to_owned());
+        let added = Self::new(LineKind::Added, self.depth, format!("{name}{new}"));
+        Some([removed, Self { note: self.note.clone(), ..added }])
     }
 
     /// The printable lines of a fold.

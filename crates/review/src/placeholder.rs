@@ -9,6 +9,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::Value;
 
+use crate::line::ARROW;
 use crate::masked::{STARS, split_mask};
 use crate::seen::SENSITIVE;
 use crate::{Line, LineKind, Seen, ValueChange, document};
@@ -38,7 +39,7 @@ fn changes_secret(lines: &[Line]) -> bool {
         let (before, after) = match kind {
             LineKind::Added => ("", text.as_str()),
             LineKind::Removed => (text.as_str(), ""),
-            LineKind::Changed => text.split_once(" -> ").unwrap_or((text, text)),
+            LineKind::Changed => text.split_once(ARROW).unwrap_or((text, text)),
             LineKind::Unchanged | LineKind::Folded => ("", ""),
         };
         old.extend(masks(before));
@@ -105,6 +106,7 @@ impl Placeholders {
     /// As in Terraform's output, a value that is wholly hidden has no quotes.
     fn line(&mut self, line: &mut Line) {
         let (mut shown, mut rest, mut emphasis) = (String::new(), line.text.as_str(), line.emphasis.clone());
+        let mut old_value_at = line.old_value_at;
         while let Some((before, mask, after)) = split_mask(rest) {
             let unquoted = before.strip_suffix('"').filter(|before| !before.ends_with('\\'));
             let (before, after) = unquoted.zip(after.strip_prefix('"')).unwrap_or((before, after));
@@ -118,9 +120,12 @@ impl Placeholders {
             };
             emphasis = moved(line.emphasis.start, start).unwrap_or(emphasis.start)
                 ..moved(line.emphasis.end, shown.len()).unwrap_or(emphasis.end);
+            old_value_at = line.old_value_at.and_then(|at| moved(at, start)).or(old_value_at);
             rest = after;
         }
-        (line.text, line.emphasis) = (shown + rest, emphasis);
+        line.text = shown + rest;
+        line.emphasis = emphasis;
+        line.old_value_at = old_value_at;
     }
 
     /// Also replaces the masks inside a document in base64.
@@ -149,6 +154,27 @@ impl Placeholders {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn sides_keep_a_name_with_a_mask_or_an_equals_sign() {
+        let leaf = crate::tree::Leaf {
+            before: Some(crate::Json::Text("******(1)".into())),
+            after: Some(crate::Json::Text("c -> d".into())),
+            forces_replacement: false,
+            only_sensitivity: false,
+        };
+        let mut line = crate::layout::leaf_lines(r#"tags["a = ******(2)"]"#, &leaf).remove(0);
+
+        Placeholders::default().line(&mut line);
+
+        assert_eq!(
+            line.sides().unwrap().map(|side| side.text),
+            [
+                r#"tags["a = (sensitive value)"] = (sensitive value 2)"#,
+                r#"tags["a = (sensitive value)"] = "c -> d""#
+            ]
+        );
+    }
 
     #[test]
     fn emphasis_follows_its_text() {

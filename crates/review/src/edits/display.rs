@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Block, SharedLine, SharedWarning, Target};
-use crate::line::COMPUTED;
 use crate::seen::has_placeholder;
 use crate::{Action, Line, LineKind, Step, StepKind, printable};
 
@@ -193,10 +192,8 @@ impl Block {
 
 /// Replaces the rows of computed values with one fold at the end, unless there is only one.
 fn fold_computed(rows: Vec<Row>) -> Vec<Row> {
-    let (mut computed, mut rows): (Vec<_>, Vec<_>) =
-        rows.into_iter().partition(|row| row.line.note == COMPUTED);
-    if let [only] = &mut computed[..] {
-        only.line.note.clear();
+    let (mut computed, mut rows): (Vec<_>, Vec<_>) = rows.into_iter().partition(|row| row.line.is_computed);
+    if computed.len() == 1 {
         rows.append(&mut computed);
     }
     if !computed.is_empty() {

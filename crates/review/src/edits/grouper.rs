@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::merge::{self, Forms};
 use super::{Block, Edits, Section, SharedWarning, Target};
-use crate::line::COMPUTED;
 use crate::plan_diff::Entry;
 use crate::resource_diff::OVERHEAD;
 use crate::seen::UNKNOWN;
@@ -58,9 +57,7 @@ impl Part {
     /// Such an edit follows from the others, which therefore come first.
     fn only_becomes_unknown(&self) -> bool {
         let is_unknown = |line: &Line| {
-            line.kind == LineKind::Changed
-                && ["", COMPUTED].contains(&line.note.as_str())
-                && line.text.ends_with(UNKNOWN)
+            line.kind == LineKind::Changed && line.note.is_empty() && line.text.ends_with(UNKNOWN)
         };
         self.forms.iter().all(|(lines, _)| lines.first().is_some_and(is_unknown))
     }

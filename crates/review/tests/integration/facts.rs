@@ -144,7 +144,7 @@ impl Facts {
         for line in lines {
             outer.truncate(line.depth);
             let (name, is_text) = outer.last().cloned().unwrap_or_default();
-            facts.forces_replacement |= line.note.contains("forces replacement");
+            facts.forces_replacement |= line.forces_replacement;
             if line.kind == LineKind::Folded && line.note.starts_with("old value") {
                 let removed = |text: &str| {
                     let (indent, text) = text.split_once("- ").unwrap();
@@ -154,6 +154,7 @@ impl Facts {
                         text: text.to_owned(),
                         emphasis: 0..0,
                         note: String::new(),
+                        ..line.clone()
                     }
                 };
                 facts.old.extend(

@@ -61,7 +61,7 @@ fn stored_diffs_change_only_with_their_format() {
     let found = (stored_diff::FORMAT, hex::encode(&all.finalize()[..8]));
     assert_eq!(
         found,
-        (3, "972352e427e8434e".to_owned()),
+        (4, "9f0fd3eae5ccdecc".to_owned()),
         "increase `stored_diff::FORMAT`, unless only the recordings changed"
     );
 }
