@@ -30,8 +30,6 @@ const MAX_FILE_BYTES: u64 = 16 << 20;
 pub const DIFFERS: u8 = 3;
 /// Its exit status if that cannot be told from the state.
 pub const MAY_DIFFER: u8 = 4;
-/// Starts the line of the log that names the methods.
-pub const METHODS: &str = "The state's encryption is ";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Form {
@@ -68,8 +66,8 @@ pub fn defines_keys(secret: &str) -> bool {
     secret.contains("key_provider")
 }
 
-/// Prints the names of the variables that the encryption depends on. The arguments are the plan file, and a marker to create
-/// unless that is encrypted. Runs in the root module, with the environment of the plan.
+/// Prints the names of the variables that the encryption depends on. The arguments are the plan file, a marker to create
+/// unless that is encrypted, and a file for the methods of a migration. Runs in the root module, with the environment of the plan.
 pub fn run_check(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let methods = Methods::read();
     if writeln!(io::stdout(), "{}", serde_json::Value::from_iter(methods.key_variables())).is_err() {
@@ -85,12 +83,16 @@ pub fn run_check(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let Some(problem) = methods.problem(|| stored) else { return ExitCode::SUCCESS };
     let [primary, fallback] =
         [&methods.primary, &methods.fallback].map(|method| method.as_deref().unwrap_or_default());
+    if let Some(path) = arguments.next() {
+        // Without it, the state is only written once more.
+        let _ = std::fs::write(path, serde_json::json!([primary, fallback]).to_string());
+    }
     let workspace = std::env::var("TFC_WORKSPACE_NAME").unwrap_or_default();
     let _ = writeln!(
         io::stderr(),
         "\nWarning: {problem}, because OpenTofu rewrites it only in an apply. So even a plan without changes is applied, once for these \
          methods. To repeat that, use `signalbox run start {workspace} --allow-empty-apply`. Remove the `fallback` block only after an \
-         apply.\n\n{METHODS}{}, instead of {}",
+         apply.\n\nThe state's encryption is {}, instead of {}",
         text::escaped(primary),
         text::escaped(fallback)
     );

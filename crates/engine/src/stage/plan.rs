@@ -74,8 +74,8 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         (Some(result), Some(plan)) => outcome(result, &plan.file),
         _ => (PlanOutcome::Failed, Box::pin(failure::of(context, run, Stage::Plan, ended)).await),
     };
-    if let Some(result) = created.filter(|_| outcome == PlanOutcome::NoChanges)
-        && Box::pin(state_encryption::needs_apply(context, run, result)).await?
+    if let Some((result, plan)) = created.zip(plan.as_ref()).filter(|_| outcome == PlanOutcome::NoChanges)
+        && Box::pin(state_encryption::needs_apply(context, run, result, plan.encryption_methods)).await?
     {
         outcome = PlanOutcome::Changes;
     }

@@ -31,6 +31,7 @@ pub(super) struct Plan {
     plain_variables: Option<Digest>,
     engine: Option<versions::Engine>,
     refresh: Refresh,
+    pub(super) encryption_methods: Option<Digest>,
 }
 
 /// The plan file's digest, and the blobs of the plan.
@@ -57,6 +58,7 @@ impl Plan {
             state: self.state,
             generated_configuration: self.generated_configuration,
             plain_variables: self.plain_variables,
+            encryption_methods: self.encryption_methods,
             ..PlanSummary::new(facts, self.stored.digest)
         }
     }
@@ -107,7 +109,9 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
         Some(bytes) => blobs.put_bytes(bytes).await.map(|blob| Some(blob.digest)),
         None => Ok(None),
     };
+    let methods: Option<[String; 2]> = read_json(&run_dir.encryption_methods())?;
     Ok(Plan {
+        encryption_methods: methods.map(|methods| Digest::of(methods.join("\n").as_bytes())),
         file,
         engine: context.settings.of_run(run).await?.map(|settings| context.settings.engine_of(&settings)),
         refresh: runner::refresh::used(run_dir, run.options.plan.refresh, run.facts.destroy)?,

@@ -1,19 +1,18 @@
 //! Decides whether a plan needs an apply only so that OpenTofu rewrites the state with another encryption.
 
 use executor::{ExecutionResult, StepResult};
-use lifecycle::Stage;
-use runner::state_encryption::{DIFFERS, MAY_DIFFER, METHODS};
+use runner::state_encryption::{DIFFERS, MAY_DIFFER};
 use runner::steps::CHECK_ENCRYPTION;
-use store::Run;
+use store::{Digest, Run};
 
 use crate::context::Context;
-use crate::logs::log;
 
 /// Where the state does not tell, it counts as rewritten if the plan of the last apply had the same methods.
 pub(super) async fn needs_apply(
     context: &Context,
     run: &Run,
     result: &ExecutionResult,
+    methods: Option<Digest>,
 ) -> Result<bool, store::Error> {
     let status = result.step(CHECK_ENCRYPTION).and_then(StepResult::exit_code);
     if run.facts.plan_only || status != Some(MAY_DIFFER.into()) {
@@ -23,11 +22,6 @@ pub(super) async fn needs_apply(
     let Some(last) = context.store.runs_with(last.as_slice()).await?.into_values().next() else {
         return Ok(true);
     };
-    Ok(last.state != lifecycle::State::Applied
-        || methods(context, &last).await? != methods(context, run).await?)
-}
-
-async fn methods(context: &Context, run: &Run) -> Result<Option<String>, store::Error> {
-    let log = log::tail(context, run, Stage::Plan).await?;
-    Ok(log.lines().rev().find(|line| line.starts_with(METHODS)).map(str::to_owned))
+    let applied = last.plan.filter(|_| last.state == lifecycle::State::Applied);
+    Ok(methods.is_none() || methods != applied.and_then(|plan| plan.encryption_methods))
 }

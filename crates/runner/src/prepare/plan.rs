@@ -217,7 +217,8 @@ fn keep_generated(runner: &Runner, commands: &Commands<'_>) -> impl Iterator<Ite
 /// Finds out what the daemon must know about OpenTofu's encryption.
 fn encryption_steps(runner: &Runner, commands: &Commands<'_>) -> [Step; 2] {
     let Commands { run_dir, stages } = commands;
-    let paths = [run_dir.plan(), run_dir.readable_plan_marker()].map(|path| path.display().to_string());
+    let paths = [run_dir.plan(), run_dir.readable_plan_marker(), run_dir.encryption_methods()]
+        .map(|path| path.display().to_string());
     let check = Step {
         working_dir: Some(stages.root.clone()),
         optional: true,

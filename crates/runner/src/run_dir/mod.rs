@@ -274,6 +274,11 @@ impl RunDir {
         self.exchange().join("plan-is-readable")
     }
 
+    /// OpenTofu's method of encryption and its fallback, as a JSON list. Exists while the state may need to be rewritten.
+    pub fn encryption_methods(&self) -> PathBuf {
+        self.exchange().join("encryption-methods.json")
+    }
+
     /// The names of the variables that OpenTofu's encryption depends on, as a JSON list.
     pub fn key_variables(&self) -> PathBuf {
         self.root.join("key-variables.json")

@@ -76,6 +76,7 @@ enum Output {
     Generated,
     Refresh,
     KeyVariables,
+    EncryptionMethods,
     PriorState,
     PulledState,
     PrintedState,
@@ -93,6 +94,7 @@ impl Output {
             Self::Generated => run_dir.generated(),
             Self::Refresh => run_dir.refresh(),
             Self::KeyVariables => run_dir.key_variables(),
+            Self::EncryptionMethods => run_dir.encryption_methods(),
             Self::PriorState => run_dir.prior_state(),
             Self::PrintedState => run_dir.printed_state(),
             Self::PulledState => run_dir.pulled_state(),
@@ -180,6 +182,7 @@ impl Executed {
                 Output::Generated,
                 Output::Refresh,
                 Output::KeyVariables,
+                Output::EncryptionMethods,
                 Output::PriorState,
             ];
             in_work.extend(root.map(|root| root.join(BACKEND_RECORD)));

@@ -59,6 +59,9 @@ pub struct PlanSummary {
     /// `None` for a plan of an earlier release, which looked for no claims.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub claim_warnings: Option<Vec<String>>,
+    /// Identifies the two methods of OpenTofu's encryption, if the state may have to be rewritten from one to the other.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encryption_methods: Option<Digest>,
     /// Its authors, confirmations and overrides.
     #[serde(default, skip_serializing_if = "Approvals::is_empty")]
     pub approvals: Box<Approvals>,
@@ -83,6 +86,7 @@ impl PlanSummary {
             inputs: Vec::new(),
             changed_versions: Vec::new(),
             claim_warnings: Some(Vec::new()),
+            encryption_methods: None,
             approvals: Box::default(),
         }
     }
