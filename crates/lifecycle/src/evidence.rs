@@ -35,6 +35,9 @@ pub struct Applied {
     pub message: String,
     /// The user who queued the run or pushed the state, or `signalbox`.
     pub started_by: String,
+    /// The user who uploaded its code.
+    #[serde(default)]
+    pub uploaded_by: Option<String>,
     /// The commit's hash.
     pub commit: Option<String>,
     /// The merged pull requests that it put into effect.

@@ -50,6 +50,7 @@ impl Launched<'_> {
             counts: run.plan_facts().map(|facts| facts.counts.into()),
             message: lifecycle::wire::title(&run.options.message, &run.created_by),
             started_by: run.created_by.clone(),
+            uploaded_by: self.configuration.and_then(|version| version.created_by.clone()),
             commit: pinned.or(fetched.map(|commit| &commit.sha)).cloned(),
             approvers,
             uncounted_confirmers,
@@ -143,7 +144,6 @@ impl Launched<'_> {
         let run = self.run;
         let approvals = run.approvals();
         let is_unread = approvals.reviews.reading != Reading::Complete && !pull_requests.is_empty();
-        let uploader = self.configuration.and_then(|version| version.created_by.as_ref());
         let options = &run.options;
         let listed =
             |words: &str, all: &[String]| (!all.is_empty()).then(|| format!("{words} {}.", all.join(", ")));
@@ -151,7 +151,6 @@ impl Launched<'_> {
         let all = [
             self.doubt_about_authors().map(|why| format!("{doubt}, because {why}.")),
             is_unread.then(|| "The reviews of its pull requests were not read from the forge.".to_owned()),
-            uploader.map(|user| uploaded_by(user)),
             options.undoes.as_ref().map(|undone| format!("It undoes {}.", undone.run)),
             listed("It targets only", &options.plan.target_addrs),
             listed("It excludes", &options.exclude_addrs),
@@ -162,22 +161,31 @@ impl Launched<'_> {
     }
 }
 
-fn uploaded_by(user: &str) -> String {
-    format!("Its code was uploaded by {user}.")
+/// Adds the note that names the uploader. It is not stored, because the name may be replaced.
+pub(crate) fn as_shown(mut applied: Applied) -> Applied {
+    if let Some(user) = &applied.uploaded_by {
+        applied.notes.push(format!("Its code was uploaded by {user}."));
+    }
+    applied
 }
 
 /// Replaces a user's name. Accounts on a forge keep theirs.
 pub(crate) fn relabel(applied: &mut Applied, name: &str, label: &str) {
-    let Applied { started_by, authors, approvers, uncounted_confirmers, reviewers, overrides, notes, .. } =
-        applied;
-    let listed = authors.iter_mut().chain(approvers).chain(uncounted_confirmers);
+    let Applied {
+        started_by,
+        authors,
+        approvers,
+        uncounted_confirmers,
+        reviewers,
+        overrides,
+        uploaded_by,
+        ..
+    } = applied;
+    let listed = authors.iter_mut().chain(approvers).chain(uncounted_confirmers).chain(uploaded_by);
     let reviewing = reviewers.iter_mut().flat_map(|one| &mut one.user);
     let overriding = overrides.iter_mut().map(|one| &mut one.by);
     for user in listed.chain(reviewing).chain(overriding).chain([started_by]).filter(|user| *user == name) {
         label.clone_into(user);
-    }
-    for note in notes.iter_mut().filter(|note| **note == uploaded_by(name)) {
-        *note = uploaded_by(label);
     }
 }
 
@@ -226,5 +234,17 @@ pub(crate) fn of_push(
         approvers: consent.map(|consent| consent.approvers.clone()).unwrap_or_default(),
         notes,
         ..Applied::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn uploader_is_relabeled() {
+        let mut applied = Applied { uploaded_by: Some("ada".to_owned()), ..Applied::default() };
+        relabel(&mut applied, "ada", "ada (removed)");
+        assert_eq!(as_shown(applied).notes, ["Its code was uploaded by ada (removed)."]);
     }
 }

@@ -12,7 +12,7 @@ use crate::Error;
 type Step = (i64, &'static str, &'static str);
 
 /// The SQLite migrations, in order. Never edit a released one.
-pub(super) const SQLITE: [Step; 42] = [
+pub(super) const SQLITE: [Step; 43] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -55,6 +55,7 @@ pub(super) const SQLITE: [Step; 42] = [
     (40, "object keys", include_str!("../../migrations/0040_object_keys.sql")),
     (41, "location parts", include_str!("../../migrations/0041_location_parts.sql")),
     (42, "typed results", include_str!("../../migrations/0042_typed_results.sql")),
+    (43, "uploaders", include_str!("../../migrations/0043_uploaders.sql")),
 ];
 
 /// Returns the latest schema version that this release supports.
@@ -64,7 +65,7 @@ pub(crate) fn newest_migration() -> i64 {
 
 /// The PostgreSQL migrations. The first creates the schema that SQLite has at the same version.
 #[cfg(any(test, feature = "postgres"))]
-pub(super) const POSTGRES: [Step; 25] = [
+pub(super) const POSTGRES: [Step; 26] = [
     (18, "schema", include_str!("../../migrations/postgres/0018_schema.sql")),
     (19, "cluster", include_str!("../../migrations/postgres/0019_cluster.sql")),
     (20, "audit", include_str!("../../migrations/postgres/0020_audit.sql")),
@@ -90,6 +91,7 @@ pub(super) const POSTGRES: [Step; 25] = [
     (40, "object keys", include_str!("../../migrations/postgres/0040_object_keys.sql")),
     (41, "location parts", include_str!("../../migrations/postgres/0041_location_parts.sql")),
     (42, "typed results", include_str!("../../migrations/postgres/0042_typed_results.sql")),
+    (43, "uploaders", include_str!("../../migrations/postgres/0043_uploaders.sql")),
 ];
 
 pub(super) fn migrator(steps: &[Step]) -> Migrator {

@@ -142,7 +142,7 @@ pub(crate) async fn page(db: &mut Db, filter: &AppliesFilter, limit: u32) -> Res
     };
     for (place, data) in rows {
         match serde_json::from_str(&data) {
-            Ok(applied) => page.applies.push(applied),
+            Ok(applied) => page.applies.push(evidence::as_shown(applied)),
             Err(_) => page.gaps.push(format!("The record {place} is damaged.")),
         }
     }

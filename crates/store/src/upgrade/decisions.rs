@@ -2,20 +2,14 @@
 
 use serde_json::{Map, Value, json};
 
-use super::BATCH;
+use super::{COMMENTS, batches, comments_with};
 use crate::Error;
 use crate::db::{Db, query};
 
 /// A damaged comment is left for `doctor` to report.
 pub(super) async fn separate(db: &mut Db) -> Result<(), Error> {
-    let comments = "SELECT seq FROM objects WHERE kind = 'comment-' ORDER BY seq";
-    let select = r#"SELECT id, data FROM objects
-        WHERE seq BETWEEN $1 AND $2 AND kind = 'comment-' AND data LIKE '%"kind"%'"#;
-    let all: Vec<i64> = query(comments).all(db).await?;
-    for batch in all.chunks(BATCH) {
-        let rows: Vec<(String, String)> =
-            query(select).bind(batch[0]).bind(batch[batch.len() - 1]).all(db).await?;
-        for (id, data) in rows {
+    for batch in batches(db, COMMENTS).await? {
+        for (id, data) in comments_with(db, "kind", batch).await? {
             let Some(data) = with_decision(&data) else { continue };
             query("UPDATE objects SET data = $2 WHERE id = $1").bind(&id).bind(data).execute(db).await?;
         }

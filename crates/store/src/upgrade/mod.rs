@@ -16,6 +16,7 @@ mod run_facts;
 mod run_plans;
 mod run_results;
 mod trigger_messages;
+mod uploaders;
 mod waivers;
 
 use serde_json::Value;
@@ -63,10 +64,12 @@ pub enum UpgradeStep {
     Decisions = 17,
     /// Gives each status the name of its plan's refresh.
     RefreshNames = 18,
+    /// Moves the user who uploaded an apply's code out of its notes.
+    Uploaders = 19,
 }
 
 /// In the order in which they are taken. Until all are done, runs and workspaces may be unreadable.
-pub(crate) const OF_ROWS: [UpgradeStep; 10] = [
+pub(crate) const OF_ROWS: [UpgradeStep; 11] = [
     UpgradeStep::RunFacts,
     UpgradeStep::RunPlans,
     UpgradeStep::PlanHazards,
@@ -77,6 +80,7 @@ pub(crate) const OF_ROWS: [UpgradeStep; 10] = [
     UpgradeStep::RunResults,
     UpgradeStep::Decisions,
     UpgradeStep::RefreshNames,
+    UpgradeStep::Uploaders,
 ];
 
 /// How many rows one statement examines, because PostgreSQL must answer in time even if none of them matches.
@@ -125,8 +129,29 @@ async fn take(db: &mut Db, step: UpgradeStep) -> Result<(), Error> {
         UpgradeStep::RunResults => run_results::convert(db).await,
         UpgradeStep::Decisions => decisions::separate(db).await,
         UpgradeStep::RefreshNames => refresh_names::convert(db).await,
+        UpgradeStep::Uploaders => uploaders::separate(db).await,
         other => Err(Error::Refused(format!("upgrade step {} needs more than rows", other as i64))),
     }
+}
+
+const RUNS: &str = "SELECT seq FROM runs ORDER BY seq";
+const COMMENTS: &str = "SELECT seq FROM objects WHERE kind = 'comment-' ORDER BY seq";
+
+/// The first and the last `seq` of each batch of these rows.
+async fn batches(db: &mut Db, rows: &'static str) -> Result<Vec<[i64; 2]>, Error> {
+    let all: Vec<i64> = query(rows).all(db).await?;
+    Ok(all.chunks(BATCH).map(|batch| [batch[0], batch[batch.len() - 1]]).collect())
+}
+
+/// The ID and the JSON of a batch's comments that may have this member.
+async fn comments_with(
+    db: &mut Db,
+    member: &str,
+    [first, last]: [i64; 2],
+) -> Result<Vec<(String, String)>, Error> {
+    let select =
+        "SELECT id, data FROM objects WHERE seq BETWEEN $1 AND $2 AND kind = 'comment-' AND data LIKE $3";
+    query(select).bind(first).bind(last).bind(format!("%\"{member}\"%")).all(db).await
 }
 
 /// An edit of a JSON column of `runs`. It uses no record type, because those change with later releases.
@@ -142,13 +167,12 @@ impl Rewrite {
     /// A damaged column is left for `doctor` to report.
     async fn apply(&self, db: &mut Db) -> Result<(), Error> {
         let Self { column, candidates, edit } = self;
-        let all: Vec<i64> = query("SELECT seq FROM runs ORDER BY seq").all(db).await?;
         let select = format!(
             "SELECT seq, {column}, source, options FROM runs WHERE seq BETWEEN $1 AND $2 AND ({candidates})"
         );
         let update = format!("UPDATE runs SET {column} = $2 WHERE seq = $1");
-        for batch in all.chunks(BATCH) {
-            let select = Statement::new(select.clone()).bind(batch[0]).bind(batch[batch.len() - 1]);
+        for [first, last] in batches(db, RUNS).await? {
+            let select = Statement::new(select.clone()).bind(first).bind(last);
             for row in select.fetch_all(db).await? {
                 let text = |name: &str| row.try_get::<&str>(name).unwrap_or_default();
                 let json = |name: &str| serde_json::from_str::<Value>(text(name)).unwrap_or_default();

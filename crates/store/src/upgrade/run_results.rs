@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::{BATCH, refresh_names};
+use super::{RUNS, batches, refresh_names};
 use crate::Error;
 use crate::db::{Db, query};
 
@@ -10,9 +10,8 @@ use crate::db::{Db, query};
 pub(super) async fn convert(db: &mut Db) -> Result<(), Error> {
     let select = "SELECT seq, plan, error, options FROM runs
         WHERE seq BETWEEN $1 AND $2 AND (plan IS NOT NULL OR error IS NOT NULL)";
-    let all: Vec<i64> = query("SELECT seq FROM runs ORDER BY seq").all(db).await?;
-    for batch in all.chunks(BATCH) {
-        for row in query(select).bind(batch[0]).bind(batch[batch.len() - 1]).fetch_all(db).await? {
+    for [first, last] in batches(db, RUNS).await? {
+        for row in query(select).bind(first).bind(last).fetch_all(db).await? {
             let text = |column: &str| row.try_get::<Option<&str>>(column);
             let (Ok(plan), Ok(error)) = (text("plan"), text("error")) else { continue };
             let options = text("options").ok().flatten().unwrap_or_default();

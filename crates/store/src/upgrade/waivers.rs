@@ -2,22 +2,16 @@
 
 use serde_json::{Map, Value};
 
-use super::BATCH;
+use super::{COMMENTS, batches, comments_with};
 use crate::Error;
 use crate::db::{Db, query};
 
 /// A damaged comment is left for `doctor` to report.
 pub(super) async fn separate(db: &mut Db) -> Result<(), Error> {
-    let comments = "SELECT seq FROM objects WHERE kind = 'comment-' ORDER BY seq";
-    let select = r#"SELECT id, data FROM objects
-        WHERE seq BETWEEN $1 AND $2 AND kind = 'comment-' AND data LIKE '%"waiver"%'"#;
     let insert = "INSERT INTO waivers (run, requirement, by_user, at) \
         SELECT o.parent, $2, $3, o.created_at FROM objects o JOIN runs r ON r.id = o.parent WHERE o.id = $1";
-    let all: Vec<i64> = query(comments).all(db).await?;
-    for batch in all.chunks(BATCH) {
-        let rows: Vec<(String, String)> =
-            query(select).bind(batch[0]).bind(batch[batch.len() - 1]).all(db).await?;
-        for (id, data) in rows {
+    for batch in batches(db, COMMENTS).await? {
+        for (id, data) in comments_with(db, "waiver", batch).await? {
             let Ok(mut comment) = serde_json::from_str::<Map<String, Value>>(&data) else { continue };
             let Some(Value::String(requirement)) = comment.remove("waiver") else { continue };
             let Some(by) = comment.get("by").and_then(Value::as_str) else { continue };

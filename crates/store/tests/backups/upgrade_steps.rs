@@ -1,6 +1,7 @@
 //! The steps that convert rows. The black-box tests run them on the data of each earlier release.
 
 use encryption::Keyring;
+use lifecycle::evidence::Applied;
 use lifecycle::id::WorkspaceId;
 use serde_json::json;
 use sqlx::sqlite::SqliteConnectOptions;
@@ -223,4 +224,25 @@ async fn fingerprints_are_replaced_in_the_baseline_and_in_final_runs() {
     let run = store.run(run).await.unwrap();
     assert_eq!(json!(run.basis().unwrap().fingerprints), fingerprints("new"));
     assert_eq!(run.basis().unwrap().respelled, ["newer"]);
+}
+
+#[tokio::test]
+async fn uploader_leaves_the_notes_of_an_apply() {
+    let notes = ["It targets only a.b.", "Its code was uploaded by a.b."].map(str::to_owned).to_vec();
+    let mut old = serde_json::to_value(Applied { notes, ..Applied::default() }).unwrap();
+    old.as_object_mut().unwrap().remove("uploaded_by");
+    let (dir, store, _) = edited(&format!(
+        "INSERT INTO applies (id, organization, workspace, name, place, data)
+            SELECT 'old', organization, id, name, 'old', '{old}' FROM workspaces;
+        INSERT INTO upgrades_due VALUES (19)"
+    ))
+    .await;
+    store.close().await;
+
+    let mut db = SqliteConnectOptions::new().filename(dir.path().join(DATABASE)).connect().await.unwrap();
+    let select = sqlx::query_scalar("SELECT data FROM applies WHERE id = 'old'");
+    let data: String = select.fetch_one(&mut db).await.unwrap();
+    let applied: Applied = serde_json::from_str(&data).unwrap();
+    assert_eq!(applied.uploaded_by.as_deref(), Some("a.b"));
+    assert_eq!(applied.notes, ["It targets only a.b."]);
 }
