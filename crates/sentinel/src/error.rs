@@ -12,9 +12,6 @@ use crate::source::{Position, Source, Span};
 /// in the print output.
 const MAX_MESSAGE: usize = 16 << 10;
 
-/// The prefix of call-site notes.
-const CALL_SITE_PREFIX: &str = "called at ";
-
 /// The maximum stored length of a source line. A file may be one long line, and a configuration stores a location for
 /// each source.
 const MAX_LINE: usize = 4 << 10;
@@ -95,6 +92,8 @@ struct Inner {
     label: String,
     place: Option<Location>,
     notes: Vec<String>,
+    /// How many of the notes are call sites.
+    call_sites: usize,
 }
 
 impl fmt::Display for Inner {
@@ -113,7 +112,14 @@ impl Error {
         if message.len() > MAX_MESSAGE {
             message = show::truncate(&message, MAX_MESSAGE);
         }
-        Error(Box::new(Inner { kind, message, label: String::new(), place: None, notes: Vec::new() }))
+        Error(Box::new(Inner {
+            kind,
+            message,
+            label: String::new(),
+            place: None,
+            notes: Vec::new(),
+            call_sites: 0,
+        }))
     }
 
     pub(crate) fn runtime(message: impl Into<String>) -> Error {
@@ -153,15 +159,15 @@ impl Error {
 
     /// Adds a note for a cross-file call site. Only the innermost three are recorded.
     #[must_use]
-    pub(crate) fn called_at(self, place: Location) -> Error {
+    pub(crate) fn called_at(mut self, place: Location) -> Error {
         const MAX_CALL_SITES: usize = 3;
-        let called = |note: &&String| note.starts_with(CALL_SITE_PREFIX);
-        if self.0.notes.iter().filter(called).count() >= MAX_CALL_SITES {
+        if self.0.call_sites >= MAX_CALL_SITES {
             return self;
         }
+        self.0.call_sites += 1;
         let Location { position, line, column, .. } = place;
         self.note(format!(
-            "{CALL_SITE_PREFIX}{}:{}:{column}: {}",
+            "called at {}:{}:{column}: {}",
             position.filename,
             position.line,
             show::excerpt_of(line.trim())
