@@ -59,3 +59,19 @@ async fn prompts_have_the_only_warning() {
     assert!(confirm.ends().await.success());
     assert_eq!(confirm.screen().matches(WARNING).count(), 1, "{}", confirm.screen());
 }
+
+#[tokio::test]
+async fn freeze_does_not_repeat_the_warning() {
+    let world = world();
+    world.workspace("net").await;
+    ok(&world, "freeze start net --reason outage");
+
+    let mut start = at_terminal(&world, &["run", "start", "net", "--follow"]);
+    start.shows("applies it", 1).await;
+
+    let screen = start.screen();
+    assert_eq!(screen.matches(WARNING).count(), 1, "{screen}");
+    assert!(screen.contains("the apply cannot start before the end of"), "{screen}");
+    start.interrupts();
+    start.ends().await;
+}

@@ -3,7 +3,7 @@
 //! The daemon writes it for the Terraform CLI, which shows only the log. A follower gets it with the run's next step.
 
 use client::Run;
-use lifecycle::catalog::{BlockerKind, ReasonKind};
+use lifecycle::catalog::ReasonKind;
 
 /// How every warning starts.
 const START: &[u8] = b"Warning: ";
@@ -47,11 +47,10 @@ impl FirstPlanNotice {
     }
 }
 
-/// Whether the run's log ends with the warning about a first plan. The warning about a freeze would follow it.
+/// Whether the run's log ends with the warning about a first plan.
 pub(super) fn ends_log_of(run: &Run) -> bool {
     let first_plan = ReasonKind::FirstPlan.description().code;
     run.signalbox.wait_reasons.iter().any(|reason| reason.code == first_plan)
-        && run.wait_reason(BlockerKind::Freeze).is_none()
 }
 
 fn may_be_warning(line: &[u8]) -> bool {

@@ -30,21 +30,18 @@ impl Context {
         &self,
         run: &Run,
         plan: &PlanSummary,
-    ) -> Result<Option<String>, store::Error> {
+    ) -> Result<Vec<String>, store::Error> {
+        let mut lines = Vec::new();
         if run.facts.plan_only || !plan.facts.has_changes {
-            return Ok(None);
+            return Ok(lines);
         }
         let workspace = self.store.workspace(run.workspace).await?;
-        let freezes = self.freezes_of(&workspace).into_iter();
-        let frozen = freezes.map(|freeze| {
-            format!(
-                "Warning: the apply cannot start before the end of {}",
-                text::escaped(&freeze.to_string())
-            )
-        });
-        let frozen: Vec<_> = frozen.collect();
-        let notice = self.reasons_notice(run, &workspace, plan).await?;
-        Ok(notice.into_iter().chain(frozen).reduce(|first, second| format!("{first}\n{second}")))
+        for freeze in self.freezes_of(&workspace) {
+            lines.push(format!("Warning: the apply cannot start before the end of {freeze}"));
+        }
+        // The CLI relies on this being the log's last line.
+        lines.extend(self.reasons_notice(run, &workspace, plan).await?);
+        Ok(lines)
     }
 
     async fn reasons_notice(

@@ -248,7 +248,7 @@ impl Driver {
     async fn refuse(&self, run: &Run, why: String) -> Result<Next, DriverError> {
         let stage = run.state.stage();
         let so_far = log::persist(&self.context, run, stage).await.unwrap_or_default();
-        let log = log::with_message(&self.context, stage, so_far, &format!("Error: {why}")).await;
+        let log = log::with_message(&self.context, stage, so_far, &[format!("Error: {why}")]).await;
         let Conclusion { event, why, update } = stage::failed(stage, why);
         self.record(run, event, why, RunUpdate { log, ..update }).await
     }
@@ -332,10 +332,11 @@ impl Driver {
             }
             Ok(log) => log,
         };
-        let log = match stage::closing_message(context, run, &update, ended).await?.filter(|_| log.is_some())
-        {
-            Some(message) => log::with_message(context, stage, log, &message).await,
-            None => log,
+        let closing = stage::closing_message(context, run, &update, ended).await?;
+        let log = if log.is_none() || closing.is_empty() {
+            log
+        } else {
+            log::with_message(context, stage, log, &closing).await
         };
         match Box::pin(check_results::hooks::keep(context, run, stage, ended)).await {
             Err(error) if error.is_transient() && self.mode == Mode::Normal => return Err(error.into()),

@@ -107,7 +107,7 @@ pub(crate) async fn with_message(
     context: &Context,
     stage: Stage,
     log: Option<(Stage, Digest)>,
-    message: &str,
+    lines: &[String],
 ) -> Option<(Stage, Digest)> {
     const MAX_COPIED: u64 = 32 << 20;
     let blobs = context.store.blobs();
@@ -118,7 +118,9 @@ pub(crate) async fn with_message(
             Some((_, digest)) => blobs.read(digest).await.ok()?,
             None => not_started().into(),
         };
-        bytes.extend(format!("\n{}\n", text::escaped(message)).bytes());
+        for line in lines {
+            bytes.extend(format!("\n{}\n", text::escaped(line)).bytes());
+        }
         Some((stage, blobs.put_bytes(bytes).await.ok()?.digest))
     };
     extended.await.or(log)

@@ -33,17 +33,17 @@ pub(crate) fn failed(stage: Stage, why: String) -> Conclusion {
     Conclusion::of(event, RunUpdate { failure: Some(why.into()), ..RunUpdate::default() })
 }
 
-/// Returns an error or warning to append to the log of a stage whose steps all succeeded.
+/// Returns the lines of an error or of warnings to append to the log of a stage whose steps all succeeded.
 pub(crate) async fn closing_message(
     context: &Context,
     run: &Run,
     update: &RunUpdate,
     ended: &Ended,
-) -> Result<Option<String>, store::Error> {
+) -> Result<Vec<String>, store::Error> {
     match (&update.failure, &update.plan) {
-        _ if ended.failure().is_some() => Ok(None),
-        (Some(why), _) => Ok(Some(format!("Error: {why}"))),
+        _ if ended.failure().is_some() => Ok(Vec::new()),
+        (Some(why), _) => Ok(vec![format!("Error: {why}")]),
         (None, Some(plan)) => context.confirmation_notice(run, plan).await,
-        (None, None) => Ok(None),
+        (None, None) => Ok(Vec::new()),
     }
 }
