@@ -5,12 +5,11 @@ use lifecycle::Consent;
 use lifecycle::access::Action;
 use lifecycle::approvals::Change;
 use lifecycle::id::RunId;
-use lifecycle::obstacle::Obstacle;
 use lifecycle::readiness::{Ending, Readiness};
 use store::{Comment, NoteKind, Object, Run, RunWrite, Workspace};
 
 use super::of_plan;
-use super::request::{Request, Wanted, check_reason};
+use super::request::{Request, Routed, Wanted, check_reason};
 use crate::context::Context;
 use crate::readiness::controls::rules_of;
 use crate::request::check_text;
@@ -31,7 +30,7 @@ impl Engine {
     ) -> Result<Run, Refusal> {
         let reason = override_freeze.as_deref();
         reason.map(|reason| check_reason("/override-freeze", reason)).transpose()?;
-        let wanted = reason.map_or(Wanted::Confirmation, |_| Wanted::Lift(Obstacle::Freezes));
+        let wanted = reason.map_or(Wanted::Confirmation, |_| Wanted::Lift(Routed::Freezes));
         Box::pin(self.decide(caller, run, Request { wanted, comment: comment.as_deref(), reason })).await
     }
 
@@ -48,11 +47,11 @@ impl Engine {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         let ((run, workspace), name) = (self.run_for(caller, run, Action::Read).await?, caller.name());
         let note = |run: &Run| {
-            self.note(
+            self.decision_note(
                 caller,
                 run,
                 &workspace,
-                Some(NoteKind::Withdrawal),
+                NoteKind::Withdrawal,
                 "Withdrew the confirmation",
                 comment.as_deref(),
             )
@@ -85,23 +84,32 @@ impl Engine {
         Ok(written.pop().unwrap_or(run))
     }
 
-    /// An entry for the run's timeline.
+    /// An entry for the run's timeline and for the record of its apply.
+    pub(super) fn decision_note(
+        &self,
+        caller: Principal<'_>,
+        run: &Run,
+        workspace: &Workspace,
+        kind: NoteKind,
+        deed: &str,
+        text: Option<&str>,
+    ) -> Object<Comment> {
+        let decision = Some(store::NotedDecision { kind, deed: deed.to_owned() });
+        let comment = Comment { by: caller.name(), body: text.unwrap_or_default().to_owned(), decision };
+        Object::new(workspace.organization, run.id, None, comment, self.now())
+    }
+
+    /// An entry for the run's timeline alone.
     pub(crate) fn note(
         &self,
         caller: Principal<'_>,
         run: &Run,
         workspace: &Workspace,
-        kind: Option<NoteKind>,
         action: &str,
         text: Option<&str>,
     ) -> Object<Comment> {
-        let body = match (kind, text) {
-            (Some(_), text) => text.unwrap_or_default().to_owned(),
-            (None, Some(text)) => format!("{action}: {text}"),
-            (None, None) => format!("{action}."),
-        };
-        let decision = kind.map(|kind| store::NotedDecision { kind, deed: action.to_owned() });
-        let comment = Comment { by: caller.name(), body, decision };
+        let body = text.map_or_else(|| format!("{action}."), |text| format!("{action}: {text}"));
+        let comment = Comment { by: caller.name(), body, decision: None };
         Object::new(workspace.organization, run.id, None, comment, self.now())
     }
 }

@@ -11,7 +11,7 @@ use store::{Actor, Intent, NoteKind, RecordError, Run, RunUpdate, RunWrite, Waiv
 
 use super::confirm::{comment_on_confirmation, refuse_outdated};
 use super::overrides::Obstructed;
-use super::request::{Request, Wanted};
+use super::request::{Request, Routed, Wanted};
 use crate::request::check_text;
 use crate::{Engine, Refusal};
 
@@ -38,7 +38,7 @@ impl Engine {
         check_text("/comment", request.comment.unwrap_or_default())?;
         let action = match request.wanted {
             Wanted::Codes(..) => Action::Read,
-            Wanted::Lift(Obstacle::Policies) => Action::OverridePolicies,
+            Wanted::Lift(Routed::Policies) => Action::OverridePolicies,
             _ => Action::Apply,
         };
         loop {
@@ -74,9 +74,9 @@ impl Engine {
                 self.check_selected(subject.run, subject.readiness, &subject.caller.name(), selected).await?;
                 Ok(Vec::new())
             }
-            Wanted::Lift(obstacle) => {
-                self.check_present(subject, obstacle).await?;
-                Ok(vec![obstacle])
+            Wanted::Lift(routed) => {
+                self.check_present(subject, routed).await?;
+                Ok(vec![routed.into()])
             }
             Wanted::Codes(codes, shown) => {
                 let mut chosen =
@@ -103,7 +103,7 @@ impl Engine {
         let Obstructed { caller, run, workspace, .. } = *subject;
         let text = request.reason.or(request.comment);
         let noted = |action| {
-            let note = self.note(caller, run, workspace, Some(NoteKind::Override), action, text);
+            let note = self.decision_note(caller, run, workspace, NoteKind::Override, action, text);
             RunWrite::of_record(run, Vec::new(), vec![note])
         };
         let waived = |waiver, action| {
@@ -196,7 +196,7 @@ impl Engine {
             let earlier = run.approvals().confirmations.iter().map(|one| one.by.clone());
             changes.insert(0, Change::Follow(earlier.collect()));
         }
-        let note = |kind, action: &str, text| self.note(*caller, run, workspace, Some(kind), action, text);
+        let note = |kind, action: &str, text| self.decision_note(*caller, run, workspace, kind, action, text);
         let mut notes = Vec::new();
         if !overridden.is_empty() {
             store::audit_fact("overridden", overridden.clone());

@@ -12,7 +12,7 @@ use lifecycle::{Event, Illegal, Stage, State, step};
 use store::{Run, Workspace};
 
 use super::effect::{self, Effect};
-use super::request::{Request, Wanted, check_reason};
+use super::request::{Request, Routed, Wanted, check_reason};
 use super::selection::{ReviewStatus, token_of};
 use crate::{Engine, PullRequestOverride, Refusal};
 
@@ -180,7 +180,7 @@ impl Engine {
         run: RunId,
         comment: Option<String>,
     ) -> Result<(), Refusal> {
-        self.decide_with_comment(caller, run, Wanted::Lift(Obstacle::Queue), comment).await.map(drop)
+        self.decide_with_comment(caller, run, Wanted::Lift(Routed::Queue), comment).await.map(drop)
     }
 
     pub(super) async fn obstructed<'a>(
@@ -203,21 +203,21 @@ impl Engine {
     pub(super) async fn check_present(
         &self,
         subject: &Obstructed<'_>,
-        obstacle: Obstacle,
+        routed: Routed,
     ) -> Result<(), Refusal> {
         let run = subject.run;
-        let why = match obstacle {
-            Obstacle::Queue => return self.may_lift(subject.caller, subject, obstacle),
-            Obstacle::Freezes | Obstacle::Rules | Obstacle::Fetch => {
+        let obstacle = routed.into();
+        let why = match routed {
+            Routed::Queue => return self.may_lift(subject.caller, subject, obstacle),
+            Routed::Freezes => {
                 return self.may_confirm_despite(subject.caller, subject, run.state, obstacle);
             }
-            _ if subject.has(obstacle) => return Ok(()),
-            Obstacle::Policies => match self.pull_request_override(run).await? {
+            Routed::Policies if subject.has(obstacle) => return Ok(()),
+            Routed::Policies => match self.pull_request_override(run).await? {
                 None => return Err(Illegal { state: run.state, event: Event::Override }.into()),
                 Some(PullRequestOverride::Done) => "the policies have already been overridden",
                 Some(_) => "this is not the current plan of an open pull request",
             },
-            Obstacle::Order | Obstacle::Failure => "only an override with its code lifts this wait",
         };
         Err(Refusal::Conflict(why.to_owned()))
     }

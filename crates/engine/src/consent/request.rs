@@ -14,9 +14,27 @@ pub(crate) enum Wanted<'a> {
     /// To confirm the plan, if it is unchanged since a review.
     Selection(Selected<'a>),
     /// To lift an obstacle through the route that exists for it alone.
-    Lift(Obstacle),
+    Lift(Routed),
     /// To lift the obstacles with these codes, if each has one of these tokens, or none are given.
     Codes(&'a [String], Option<&'a [String]>),
+}
+
+/// An obstacle that has a route of its own.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Routed {
+    Queue,
+    Freezes,
+    Policies,
+}
+
+impl From<Routed> for Obstacle {
+    fn from(routed: Routed) -> Self {
+        match routed {
+            Routed::Queue => Self::Queue,
+            Routed::Freezes => Self::Freezes,
+            Routed::Policies => Self::Policies,
+        }
+    }
 }
 
 impl Wanted<'_> {

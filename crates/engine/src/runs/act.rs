@@ -7,13 +7,12 @@ use authz::Principal;
 use lifecycle::access::Action;
 use lifecycle::approvals::Change;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::obstacle::Obstacle;
 use lifecycle::{Event, Priority, RunCause, step};
 use store::{Actor, Lock, LockError, RecordError, Run, RunUpdate, Workspace};
 use tokio::sync::MutexGuard;
 
 use crate::consent::confirm::{comment_on_confirmation, refuse_outdated};
-use crate::consent::request::Wanted;
+use crate::consent::request::{Routed, Wanted};
 use crate::repositories::Registry;
 use crate::request::check_text;
 use crate::runs::create::Prepared;
@@ -128,7 +127,7 @@ impl Engine {
         comment: Option<String>,
     ) -> Result<Run, Refusal> {
         if action == RunAction::OverridePolicies {
-            return self.decide_with_comment(caller, run, Wanted::Lift(Obstacle::Policies), comment).await;
+            return self.decide_with_comment(caller, run, Wanted::Lift(Routed::Policies), comment).await;
         }
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         loop {

@@ -32,7 +32,7 @@ impl Engine {
         if !is_undecided && !self.goes_on_downstream(&run).await? {
             return Err(refusal);
         }
-        let note = self.note(caller, &run, &workspace, None, "Discarded the change", comment.as_deref());
+        let note = self.note(caller, &run, &workspace, "Discarded the change", comment.as_deref());
         let flag =
             RunWrite::Refusal { run: run.id, intent: Intent::Refusal, by: caller.name(), at: self.now() };
         store::audited_as("run.flag", store.record_together(vec![flag])).await.map_err(Refusal::of_record)?;

@@ -91,7 +91,7 @@ impl Engine {
         };
         if !run.state.is_final() {
             let action = format!("Planned the run again as {}", new.id);
-            let note = self.note(caller, &run, &workspace, None, &action, comment.as_deref());
+            let note = self.note(caller, &run, &workspace, &action, comment.as_deref());
             let write = self.context.store.create(note);
             // Queueing the new run has stored the request's audit entry.
             if is_audited { store::unaudited(write).await } else { write.await }?;
