@@ -69,7 +69,7 @@ fn notice(workspace: &Workspace) -> WorkspaceNotice {
         name: workspace.name.clone(),
         held: workspace.hold_reason().is_some(),
         resource_count: workspace.orphaned.and_then(store::Resources::count),
-        message: workspace.notice().unwrap_or_default(),
+        message: workspace.notice().unwrap_or_default().to_string(),
     }
 }
 

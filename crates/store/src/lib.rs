@@ -114,7 +114,7 @@ pub use record::{
     AuditCursor, AuditEntry, AuditEvent, AuditResource, ConfigNames, InvalidAuditCursor, Module,
     ModuleVersion, Resources, WorkspaceName,
 };
-pub use record::{LocationPart, LocationParts};
+pub use record::{LocationPart, LocationParts, Notice};
 pub use restore::{StagedRestore, restore};
 pub use revision::{Extent, Revision};
 pub use sql::baselines::Standing;

@@ -8,17 +8,15 @@ use std::process::{Command, Stdio};
 
 use cli::failure::{Exit, Failure};
 use cli::output::Output;
-use cli::{paint, terminal};
 use config::{Checked, Config, IsolationMode, Severity, SystemHost};
 use executor::Isolation;
 use jiff::{SignedDuration, Timestamp};
 use provider_cache::{Shortcut, Subject, Verdict};
 use runner::{HostEnvironment, Program};
 use rustix::process::{Resource, getrlimit};
-use serde::Serialize;
-use serde_json::json;
 
 use super::check::{check_local_paths, check_policy_sets};
+use super::findings::Findings;
 use super::{pass_env, terraform, upgrade_steps};
 use crate::daemon::isolation;
 use crate::storage_settings;
@@ -28,48 +26,6 @@ const MIN_OPEN_FILES: u64 = 4096;
 
 /// How long before its expiry a connection's token gets a warning.
 const TOKEN_NOTICE: SignedDuration = SignedDuration::from_hours(30 * 24);
-
-/// The severity of a finding.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-enum Health {
-    Good,
-    Warning,
-    Bad,
-}
-
-/// The result of one check.
-#[derive(Debug, Serialize)]
-struct Finding {
-    what: &'static str,
-    health: Health,
-    /// The observed condition.
-    found: String,
-    /// The suggested fix.
-    advice: Option<String>,
-}
-
-#[derive(Default)]
-struct Findings(Vec<Finding>);
-
-impl Findings {
-    fn good(&mut self, what: &'static str, found: impl Into<String>) {
-        self.0.push(Finding { what, health: Health::Good, found: found.into(), advice: None });
-    }
-
-    fn warn(&mut self, what: &'static str, found: impl Into<String>, advice: impl Into<String>) {
-        self.0.push(Finding {
-            what,
-            health: Health::Warning,
-            found: found.into(),
-            advice: Some(advice.into()),
-        });
-    }
-
-    fn bad(&mut self, what: &'static str, found: impl Into<String>, advice: impl Into<String>) {
-        self.0.push(Finding { what, health: Health::Bad, found: found.into(), advice: Some(advice.into()) });
-    }
-}
 
 pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit, Failure> {
     let mut findings = Findings::default();
@@ -96,14 +52,7 @@ pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit,
         );
     }
     check_kernel(config.as_ref().map(|config| config.server.isolation).unwrap_or_default(), &mut findings);
-    let Findings(all) = findings;
-    let is_bad = all.iter().any(|finding| finding.health == Health::Bad);
-    if output.json {
-        output.document(&json!({ "healthy": !is_bad, "findings": all }), false)?;
-    } else {
-        output.print(&render(&all, output))?;
-    }
-    Ok(if is_bad { Exit::Errored } else { Exit::Success })
+    findings.report(output)
 }
 
 async fn check_repositories(config: &Config, findings: &mut Findings) {
@@ -136,23 +85,6 @@ async fn check_repositories(config: &Config, findings: &mut Findings) {
             findings.good("connection", found);
         }
     }
-}
-
-fn render(all: &[Finding], output: Output) -> String {
-    let mut text = String::new();
-    for Finding { what, health, found, advice } in all {
-        let mark = match health {
-            Health::Good => output.paint.with(paint::GOOD, "ok  "),
-            Health::Warning => output.paint.with(paint::ATTENTION, "warn"),
-            Health::Bad => output.paint.with(paint::BAD, "bad "),
-        };
-        text += &format!("{mark}  {what:<12} {}\n", terminal::line(found));
-        if let Some(advice) = advice {
-            text +=
-                &format!("      {:<12} {}\n", "", output.paint.with(paint::FAINT, &terminal::line(advice)));
-        }
-    }
-    text
 }
 
 /// Warns about world-readable secret files.
@@ -379,7 +311,7 @@ async fn check_data(config: &Config, deep: bool, findings: &mut Findings) {
     let examined = store::examine(&storage_settings::of(&config.server), deep).await;
     // A PostgreSQL database of an earlier format is refused.
     let is_readable = matches!(examined, Ok(_) | Err(store::Error::Refused(_)));
-    let is_earlier = is_readable && check_format(config, findings).await;
+    let is_earlier = is_readable && upgrade_steps::check_format(config, findings).await;
     if examined.is_ok() {
         check_workspaces(config, findings).await;
     }
@@ -431,35 +363,6 @@ async fn check_data(config: &Config, deep: bool, findings: &mut Findings) {
     }
 }
 
-/// Returns whether the daemon has yet to convert the data.
-async fn check_format(config: &Config, findings: &mut Findings) -> bool {
-    let data = match store::earlier_data(&storage_settings::of(&config.server)).await {
-        Ok(Some(data)) => data,
-        Ok(None) => return false,
-        Err(error) => {
-            findings.warn("format", format!("unknown: {error}"), "see docs/operations/upgrading.md");
-            return false;
-        }
-    };
-    findings.warn(
-        "format",
-        format!(
-            "the data has format {}, which the daemon will convert to format {}",
-            data.format,
-            store::data_format()
-        ),
-        format!(
-            "first create a backup, and take all steps that CHANGELOG.md lists for format {} and later",
-            data.format
-        ),
-    );
-    let is_in_kubernetes = std::env::var_os("KUBERNETES_SERVICE_HOST").is_some();
-    for step in upgrade_steps::detect(&data, config, is_in_kubernetes) {
-        findings.warn(step.section, step.found, step.advice);
-    }
-    true
-}
-
 async fn check_runs(config: &Config, findings: &mut Findings) {
     // `check_data` reports a missing or unreadable database.
     for run in store::stalled_runs(&storage_settings::of(&config.server)).await.unwrap_or_default() {
@@ -475,8 +378,8 @@ async fn check_workspaces(config: &Config, findings: &mut Findings) {
         Err(error) => return findings.bad("workspaces", error.to_string(), "run `signalbox doctor --deep`"),
     };
     for workspace in workspaces {
-        let problem = workspace.notice().unwrap_or_default();
-        let fix = "see docs/guides/workspaces.md";
+        let store::Notice { problem, fix } = workspace.notice().unwrap_or_default();
+        let fix = fix.unwrap_or_else(|| "see docs/guides/workspaces.md".to_owned());
         match workspace.hold_reason() {
             Some(_) => findings.bad("workspaces", problem, fix),
             None => findings.warn("workspaces", problem, fix),

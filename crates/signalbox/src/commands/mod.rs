@@ -20,6 +20,8 @@ mod doctor;
 #[cfg(daemon)]
 mod encryption;
 #[cfg(daemon)]
+mod findings;
+#[cfg(daemon)]
 mod held_tokens;
 mod help;
 #[cfg(daemon)]

@@ -4,6 +4,9 @@ use config::{Config, WorkspaceConfig};
 use lifecycle::identity::{self, Phase};
 use store::EarlierData;
 
+use super::findings::Findings;
+use crate::storage_settings;
+
 const SECURITY: &str = "security";
 const UPGRADE: &str = "upgrade";
 
@@ -11,15 +14,44 @@ const UPGRADE: &str = "upgrade";
 const MAX_NAMED: usize = 10;
 
 /// A step that concerns this installation.
-pub(super) struct Step {
+struct Step {
     /// The part of the changelog that has it.
-    pub(super) section: &'static str,
-    pub(super) found: String,
-    pub(super) advice: &'static str,
+    section: &'static str,
+    found: String,
+    advice: &'static str,
+}
+
+/// Returns whether the daemon has yet to convert the data.
+pub(super) async fn check_format(config: &Config, findings: &mut Findings) -> bool {
+    let data = match store::earlier_data(&storage_settings::of(&config.server)).await {
+        Ok(Some(data)) => data,
+        Ok(None) => return false,
+        Err(error) => {
+            findings.warn("format", format!("unknown: {error}"), "see docs/operations/upgrading.md");
+            return false;
+        }
+    };
+    findings.warn(
+        "format",
+        format!(
+            "the data has format {}, which the daemon will convert to format {}",
+            data.format,
+            store::data_format()
+        ),
+        format!(
+            "first create a backup, and take all steps that CHANGELOG.md lists for format {} and later",
+            data.format
+        ),
+    );
+    let is_in_kubernetes = std::env::var_os("KUBERNETES_SERVICE_HOST").is_some();
+    for step in detect(&data, config, is_in_kubernetes) {
+        findings.warn(step.section, step.found, step.advice);
+    }
+    true
 }
 
 /// Returns the secrets to rotate, and then the steps that would stop an apply.
-pub(super) fn detect(data: &EarlierData, config: &Config, is_in_kubernetes: bool) -> Vec<Step> {
+fn detect(data: &EarlierData, config: &Config, is_in_kubernetes: bool) -> Vec<Step> {
     let mut steps = secrets(data, is_in_kubernetes && config.server.database_url.is_some());
     let mut add = |last_format: usize, workspaces: &[String], found: &str, advice: &'static str| {
         if data.format <= last_format && !workspaces.is_empty() {

@@ -107,7 +107,8 @@ pub use variable::{
 };
 pub use waiver::{Waived, Waiver};
 pub use workspace::{
-    NamePattern, NewWorkspace, Origin, StateStorage, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
+    NamePattern, NewWorkspace, Notice, Origin, StateStorage, Visibility, Workspace, WorkspaceFilter,
+    WorkspaceOrder,
 };
 
 /// Pagination parameters.

@@ -140,17 +140,38 @@ impl Workspace {
     }
 
     /// The problem and the fix, if it is blocked or has orphaned resources.
-    pub fn notice(&self) -> Option<String> {
+    pub fn notice(&self) -> Option<Notice> {
         let name = &self.name;
-        let orphaned = |resources| {
-            format!(
-                "{name} was removed, but still has {resources}; restore its block or discovered directory, confirm a destroy run \
-                 (`signalbox run start {name} --destroy`), or run `signalbox workspace forget {name}`"
-            )
-        };
-        let blocked =
-            self.hold_reason().map(|reason| format!("runs of {name} are blocked, because {reason}"));
-        blocked.or_else(|| self.orphaned.map(orphaned))
+        if let Some(reason) = self.hold_reason() {
+            return Some(Notice {
+                problem: format!("runs of {name} are blocked, because {reason}"),
+                fix: None,
+            });
+        }
+        let problem = format!("{name} was removed, but still has {}", self.orphaned?);
+        let fix = format!(
+            "restore its block or discovered directory, confirm a destroy run (`signalbox run start {name} --destroy`), or run \
+             `signalbox workspace forget {name}`"
+        );
+        Some(Notice { problem, fix: Some(fix) })
+    }
+}
+
+/// What is wrong with a workspace.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Notice {
+    /// The problem.
+    pub problem: String,
+    /// `None` for a conflict in the config file, whose description has the fix.
+    pub fix: Option<String>,
+}
+
+impl fmt::Display for Notice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.fix {
+            Some(fix) => write!(f, "{}; {fix}", self.problem),
+            None => f.write_str(&self.problem),
+        }
     }
 }
 

@@ -19,7 +19,7 @@ use crate::{Digest, Error, LockError, sql};
 /// A removed workspace keeps its name while it has resources, so that users can still find it.
 async fn refuse_orphaned_name(db: &mut Db, organization: OrganizationId, name: &str) -> Result<(), Error> {
     let orphan = sql::workspaces::by_name(db, organization, name).await?.filter(|one| one.orphaned.is_some());
-    orphan.and_then(|orphan| orphan.notice()).map_or(Ok(()), |notice| Err(Error::Refused(notice)))
+    orphan.and_then(|orphan| orphan.notice()).map_or(Ok(()), |notice| Err(Error::Refused(notice.to_string())))
 }
 
 impl Store {

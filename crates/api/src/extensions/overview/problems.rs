@@ -68,7 +68,7 @@ pub(super) async fn orphans(reader: &Reader, organization: OrganizationId) -> Re
             Some(_) => "The config file has a conflict",
             None => "A removed workspace still has resources",
         };
-        let notice = workspace.notice().unwrap_or_default();
+        let notice = workspace.notice().unwrap_or_default().to_string();
         items.push(problem(Summary::Blocked.label(), title.to_owned(), notice, &workspace.name));
     }
     Ok(items)
