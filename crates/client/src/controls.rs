@@ -1,9 +1,6 @@
 //! Approvals and freezes.
 
-use wire::{
-    AccessGrant, Comment, Freeze, Governance, NewConfirmation, NewFreeze, PermittedUsers, RunApprovals,
-    ShownPlan,
-};
+use wire::{AccessGrant, Comment, Freeze, Governance, NewConfirmation, NewFreeze, RunApprovals, ShownPlan};
 
 use crate::{Client, ClientError};
 
@@ -60,11 +57,6 @@ impl Client {
     /// Lists the teams and tokens that have access to a workspace.
     pub async fn workspace_access(&self, workspace_id: &str) -> Result<Vec<AccessGrant>, ClientError> {
         self.get_json(self.extension_url(["workspaces", workspace_id, "access"]), &[]).await
-    }
-
-    /// Returns the users who may act in a workspace.
-    pub async fn permitted_users(&self, workspace_id: &str) -> Result<PermittedUsers, ClientError> {
-        self.get_json(self.extension_url(["workspaces", workspace_id, "permitted-users"]), &[]).await
     }
 
     /// Lists the freezes that have not ended.

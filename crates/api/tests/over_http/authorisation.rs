@@ -235,7 +235,7 @@ fn check_status(
         return;
     }
     // A change exists only for those who may read one of its workspaces.
-    let reads_change = ["{change}", "/remedies", "/undo"].iter().any(|end| operation.path.ends_with(end));
+    let reads_change = ["{change}", "/undo"].iter().any(|end| operation.path.ends_with(end));
     if reads_change && permissions == Some(WorkspacePermissionSet::NONE) {
         assert_eq!(status, StatusCode::NOT_FOUND, "{name}");
         return;

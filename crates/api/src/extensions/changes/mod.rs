@@ -43,10 +43,6 @@ pub(super) fn operations() -> Vec<Operation> {
             .summary("Repeats the selected unsuccessful runs within their changes, with a result for each. List upstream ones first.")
             .unaudited(EACH)
             .to(decide::retry),
-        get("/api/signalbox/v1/organizations/{organization}/changes/{change}/remedies", Visible)
-            .summary("Says whether the caller can retry, cancel or undo runs of a change.")
-            .to(undo::remedies)
-            .internal(),
         get("/api/signalbox/v1/organizations/{organization}/changes/{change}/undo", Visible)
             .summary("Says what an undo of the change would do in each workspace.")
             .conflicts()

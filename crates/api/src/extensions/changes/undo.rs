@@ -6,9 +6,8 @@ use engine::{Refusal, UndoPart};
 use lifecycle::Event;
 use lifecycle::id::{ChangeId, WorkspaceId};
 use store::{Run, Workspace};
-use wire::{Remedies, Undo, UndoRequest, UndoStep};
+use wire::{Undo, UndoRequest, UndoStep};
 
-use super::super::remedies;
 use super::decide;
 use super::members::{self, Members};
 use crate::jsonapi::{ApiError, Fault, Result};
@@ -24,16 +23,6 @@ struct Part {
     /// Those that may still be applied, by themselves or by a later run.
     unapplied: Vec<Run>,
     step: UndoStep,
-}
-
-pub(super) async fn remedies(on: InChange, _: AuthorizedRequest) -> Result<Plain<Remedies>> {
-    let Members { runs, workspaces, .. } = members::of(&on).await?;
-    let is_undone = match on.id {
-        Selection::Change(id) => on.reader.api.store().undo_of_change(id).await?.is_some(),
-        _ => false,
-    };
-    let runs = Vec::from_iter(runs.iter().map(|run| (run, &workspaces[&run.workspace])));
-    Ok(Plain(remedies::of(&on.reader, &runs, is_undone)))
 }
 
 pub(super) async fn preview(on: InChange, _: AuthorizedRequest) -> Result<Plain<Undo>> {
