@@ -3,6 +3,7 @@
 
 use std::fmt::Write as _;
 
+use diagnostics::Severity;
 use text::terminal::Filter;
 
 /// Longer lines are split.
@@ -144,13 +145,10 @@ fn escape(text: &str, html: &mut String) {
 
 /// Returns the CSS class for a line that starts a Terraform error or warning.
 fn class(line: &str) -> &'static str {
-    let line = line.trim_start_matches(['│', '╷', '|', ' ']);
-    if line.starts_with("Error: ") {
-        "error"
-    } else if line.starts_with("Warning: ") {
-        "warning"
-    } else {
-        ""
+    match diagnostics::heading(line.trim_start_matches(['│', '╷', '|', ' '])) {
+        Some((Severity::Error, _)) => "error",
+        Some((Severity::Warning, _)) => "warning",
+        None => "",
     }
 }
 

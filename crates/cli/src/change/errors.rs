@@ -1,5 +1,7 @@
 //! The errors of a change's failed runs, at their places in the repository.
 
+use std::collections::HashMap;
+
 use serde::Serialize;
 use wire::{ChangeReview, ChangeRun};
 
@@ -16,7 +18,7 @@ pub(crate) struct Located {
     workspaces: Vec<String>,
 }
 
-#[derive(Debug, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
 struct Error {
     /// Relative to the repository. `None` if that lacks the file, as for a downloaded module.
     file: Option<String>,
@@ -37,12 +39,16 @@ impl Located {
 /// Each distinct error once. `locate` finds a file of a run's root module in the repository.
 pub(crate) fn of(change: &ChangeReview, locate: impl Fn(&ChangeRun, &str) -> Option<String>) -> Vec<Located> {
     let mut all: Vec<Located> = Vec::new();
+    let mut places = HashMap::new();
     for run in change.runs.iter().filter(|run| run.has_failed()) {
         for error in errors_of(run, &locate) {
-            match all.iter_mut().find(|known| known.error == error) {
-                Some(known) if known.workspaces.contains(&run.workspace) => {}
-                Some(known) => known.workspaces.push(run.workspace.clone()),
-                None => all.push(Located { error, workspaces: vec![run.workspace.clone()] }),
+            let place = *places.entry(error).or_insert_with_key(|error| {
+                all.push(Located { error: error.clone(), workspaces: Vec::new() });
+                all.len() - 1
+            });
+            let workspaces = &mut all[place].workspaces;
+            if !workspaces.contains(&run.workspace) {
+                workspaces.push(run.workspace.clone());
             }
         }
     }

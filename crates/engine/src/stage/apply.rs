@@ -68,18 +68,18 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     if is_rescued {
         warning = Some("terraform could only print its state, which was stored from the log");
     }
-    let machine = context.machine();
     let trouble = match (kept.into_recovery(), findings.discrepancy) {
         (Some(Recovery { message, saved }), _) => {
-            Some(Recovery { message: format!("{message} (on {machine})"), saved })
+            Some(Recovery { message: format!("{message} (on {})", context.machine()), saved })
         }
         (None, Some(problem)) => {
             let push = if matches!(storage, ApplyStorage::Backend(_)) { "terraform" } else { "signalbox" };
             let work = run_dir.work();
             Some(Recovery::from(format!(
                 "{problem}: check which resources exist, import or remove them or repair the state with {push} state push, \
-                 then unlock the workspace. Otherwise the next run may create duplicates. The working directory is saved in {} on {machine}",
-                work.display()
+                 then unlock the workspace. Otherwise the next run may create duplicates. The working directory is saved in {} on {}",
+                work.display(),
+                context.machine()
             )))
         }
         (None, None) => None,

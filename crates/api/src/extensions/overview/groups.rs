@@ -50,14 +50,18 @@ impl Member<'_> {
     }
 
     pub(super) fn error(&self) -> Option<String> {
-        let error = self.run.error().filter(|_| self.step.turn == Turn::Problem)?;
-        Some(error.trim().to_owned())
+        if self.step.turn != Turn::Problem {
+            return None;
+        }
+        Some(self.run.error()?.trim().to_owned())
     }
 
     fn bond(&self) -> Bond {
-        match (self.run.options.change, self.error()) {
-            (Some(change), _) => Bond::Change(change),
-            (None, Some(error)) => Bond::Error(error),
+        if let Some(change) = self.run.options.change {
+            return Bond::Change(change);
+        }
+        match self.error() {
+            Some(error) => Bond::Error(error),
             _ if self.run.facts.cause == RunCause::DriftCheck => Bond::DriftCheck,
             _ => Bond::Alone(self.run.id),
         }
