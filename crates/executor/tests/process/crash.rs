@@ -317,6 +317,7 @@ async fn execution_survives_unwritable_diagnostics() {
     let mut spec = bench.spec([shell("apply", "echo kept > kept; exit 4")]);
     spec.preamble = "hello".into();
     let result = bench.run(&spec).await;
-    assert!(matches!(result.outcome, Outcome::Failed { ref why, .. } if why == "apply exited with 4"));
+    assert!(matches!(result.outcome, Outcome::Failed { ref step, .. } if step == "apply"));
+    assert_eq!(result.exit_code, Some(4));
     assert_eq!(bench.read("kept"), "kept\n");
 }

@@ -255,7 +255,7 @@ async fn out_of_memory_fails_plan() {
             Outcome::Succeeded => succeeded += 1,
             Outcome::Failed { step, why } => {
                 assert_eq!(step, "terraform plan");
-                assert!(why.contains("its memory limit was"), "{why}");
+                assert!(why.contains(&text::bytes(limit)), "{why}");
                 assert!(!bench.file("plan.json").exists());
             }
             Outcome::Interrupted => panic!("nobody asked"),
