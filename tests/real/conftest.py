@@ -21,12 +21,20 @@ from harness.tools import ENGINES, Engine
 _repository_names = (f"infra-{number}" for number in itertools.count(1))
 
 
+@pytest.fixture(scope="session")
+def verdicts():
+    """An engine's self-test takes seconds, so the tests' daemons share its result."""
+    return {}
+
+
 @pytest.fixture
-def daemon(tmp_path):
+def daemon(tmp_path, verdicts):
     """A daemon that has not been started. Its log is shown if the test fails."""
     daemon = Daemon(tmp_path / "daemon")
+    daemon.verdicts = verdicts
     yield daemon
     daemon.kill()
+    verdicts |= daemon.final_verdicts()
     print(daemon.log())
 
 

@@ -22,8 +22,8 @@ Version = tuple[int, int]
 EVERY: Version = (0, 0)
 NEVER: Version = (99, 0)
 
-SERIES = ["terraform-1.5", "terraform-1.11", "terraform-1.15", "opentofu-1.9", "opentofu-1.11"]
-SLOW_SERIES = [f"terraform-1.{minor}" for minor in (3, 7, 8, 9, 10, 13, 14)]
+SERIES = ["terraform-1.5", "terraform-1.15", "opentofu-1.11"]
+SLOW_SERIES = [f"terraform-1.{minor}" for minor in (3, 7, 8, 9, 10, 11, 13, 14)] + ["opentofu-1.9"]
 
 # What the state has at first. The configuration adds `new`.
 BEFORE = {"kept", "broken (tainted)"}

@@ -109,7 +109,9 @@ def in_both(files):
 
 
 @pytest.mark.parametrize(
-    "team", ["gitea", "github", pytest.param("gitlab", marks=pytest.mark.core)], indirect=True
+    "team",
+    ["gitea", pytest.param("github", marks=pytest.mark.slow), pytest.param("gitlab", marks=pytest.mark.core)],
+    indirect=True,
 )
 def test_two_people_finish_two_pull_requests_without_leaving_the_forge(team):
     daemon = team.daemon

@@ -143,7 +143,11 @@ def test_a_pull_request_that_restores_a_root_is_planned(daemon, repository, scra
     assert marker.read_text() == "created\n"
 
 
-@pytest.mark.parametrize("setting", [{"allow_destroy_plan": False}, {"push": "false"}], ids=str)
+@pytest.mark.parametrize(
+    "setting",
+    [{"allow_destroy_plan": False}, pytest.param({"push": "false"}, marks=pytest.mark.slow)],
+    ids=str,
+)
 def test_deleted_root_without_a_destroy_run(daemon, repository, scratch, setting):
     marker = scratch / "dns"
     repository.clone.push(

@@ -194,7 +194,7 @@ def test_the_passphrase_is_not_stored(daemon, tmp_path):
     assert any(name.endswith("!tfconfig/modules.json") for name in content)
 
 
-@pytest.mark.parametrize("is_encrypted", [False, True])
+@pytest.mark.parametrize("is_encrypted", [pytest.param(False, marks=pytest.mark.slow), True])
 def test_two_names_of_one_server_do_not_share_a_state_unnoticed(daemon, tmp_path, is_encrypted):
     def declare(name, host, database, output):
         url = f"postgres://{host}:{postgres.port}/{database}"

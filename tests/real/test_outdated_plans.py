@@ -37,7 +37,7 @@ def expect(daemon, forge, head, state):
     await_status(forge, head, state)
 
 
-@pytest.mark.parametrize("is_in_git", [False, True])
+@pytest.mark.parametrize("is_in_git", [pytest.param(False, marks=pytest.mark.slow), True])
 def test_changed_policies_and_variables_repeat_a_plan(daemon, forge, tmp_path, is_in_git):
     def merge(files):
         forge.merge(forge.open(f"other-{len(forge.pulls)}", files)[0], method="squash")

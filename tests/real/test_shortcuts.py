@@ -13,6 +13,12 @@ REATTACHED = {"TF_REATTACH_PROVIDERS": "{}"}
 PET = {"main.tf": 'resource "random_pet" "this" {}\n'}
 
 
+@pytest.fixture
+def verdicts():
+    """Here, each daemon tests its engine itself."""
+    return {}
+
+
 def shortcuts(daemon):
     findings = json.loads(daemon.admin("--json", "doctor").stdout)["findings"]
     (found,) = (finding["found"] for finding in findings if finding["what"] == "shortcuts")

@@ -123,6 +123,7 @@ def push(daemon, forge, files):
 
 
 @each_backend
+@pytest.mark.slow
 def test_a_forgotten_removed_block_and_a_revert_destroy_nothing(daemon, forge, moto, backend):
     app = {"app/main.tf": moto.provider() + STAYS, "app/logs.tf": BUCKET}
     start(daemon, forge, moto, app | backend_file(moto, backend, "app"))
@@ -142,6 +143,7 @@ def test_a_forgotten_removed_block_and_a_revert_destroy_nothing(daemon, forge, m
     moto.client("s3").head_bucket(Bucket="acme-logs")
 
 
+@pytest.mark.slow
 def test_an_import_counts_before_it_is_planned(daemon, forge, moto):
     workspaces = """
     workspace "app" { working_directory = "app" }
@@ -169,6 +171,7 @@ def test_an_import_counts_before_it_is_planned(daemon, forge, moto):
     assert buckets - {STATE_BUCKET} == {"acme-logs", "acme-cache"}
 
 
+@pytest.mark.slow
 def test_an_import_in_another_repository_counts_until_it_is_withdrawn(daemon, forge, moto, tmp_path):
     other = local_repository(tmp_path / "other")
     # Terragrunt's files are read whether or not the workspace is a unit.
@@ -189,6 +192,7 @@ def test_an_import_in_another_repository_counts_until_it_is_withdrawn(daemon, fo
     run_of(daemon, "app", push(daemon, forge, {"app/logs.tf": "# Deleted\n"})).ends("Applied")
 
 
+@pytest.mark.slow
 def test_an_import_in_the_source_of_another_repositorys_unit_counts(daemon, forge, moto, tmp_path):
     other = local_repository(tmp_path / "other")
     units = {
@@ -209,6 +213,7 @@ def test_an_import_in_the_source_of_another_repositorys_unit_counts(daemon, forg
     assert "workspace dns" not in text
 
 
+@pytest.mark.slow
 def test_a_destroy_waits_while_another_repository_cannot_be_searched(daemon, forge, moto, tmp_path):
     other = local_repository(tmp_path / "other")
     other.push({"main.tf": moto.provider()})
@@ -279,6 +284,7 @@ def test_moving_a_state(daemon, forge, moto, terraform, tmp_path, backend):
         run_of(daemon, root, commit).ends("No Changes")
 
 
+@pytest.mark.slow
 def test_a_moved_block_counts_whatever_the_other_workspace_has_applied_since(daemon, forge, moto):
     network = 'resource "aws_vpc" "main" { cidr_block = "10.0.0.0/16" }\n'
     workspaces = "".join(f'workspace "{name}" {{ working_directory = "{name}" }}\n' for name in ROOTS)

@@ -726,6 +726,7 @@ def weekend(pair: Pair) -> None:
     pair.await_status(SCALE_DOWN, "prod-app", "success", "Applied")
 
 
+@pytest.mark.slow
 def test_one_week_of_two_people(scratch, pair, terraform, tmp_path):
     launch(pair)
     original = pair.resource("prod-db", "database")

@@ -127,7 +127,14 @@ def test_the_guide(daemon, terraform, releases, clone, tmp_path):
     daemon.run("edited").expect("No Changes")
 
 
-@pytest.mark.parametrize("mirror", ["network", "packed", "unpacked"])
+@pytest.mark.parametrize(
+    "mirror",
+    [
+        "network",
+        pytest.param("packed", marks=pytest.mark.slow),
+        pytest.param("unpacked", marks=pytest.mark.slow),
+    ],
+)
 def test_a_mirror_keeps_the_platforms_that_it_has(daemon, terraform, releases, clone, tmp_path, mirror):
     if mirror == "network":
         config, option = releases.as_network_mirror(), f"-net-mirror={releases.url}/mirror/"
@@ -153,7 +160,7 @@ def test_a_mirror_keeps_the_platforms_that_it_has(daemon, terraform, releases, c
     terraform(app, "validate")
 
 
-@pytest.mark.parametrize("cache_size", ["0", "10"])
+@pytest.mark.parametrize("cache_size", [pytest.param("0", marks=pytest.mark.slow), "10"])
 def test_an_agent_upgrades_roots_and_units(daemon, terraform, releases, clone, scratch, tmp_path, cache_size):
     main = RAISED.replace("~> 4.0", ">= 3.0") + 'resource "random_pet" "this" {}\n' + NULL
     unit = """

@@ -127,7 +127,7 @@ def test_a_key_rotation_fails_no_run_and_a_revoked_key_stays_withdrawn(daemon, v
     assert admits((scratch / daemon.apply("app").id).read_text())
 
 
-@pytest.mark.parametrize("on_agent", [False, True])
+@pytest.mark.parametrize("on_agent", [pytest.param(False, marks=pytest.mark.slow), True])
 def test_each_aws_alias_assumes_its_own_role_in_each_phase(daemon, moto, tmp_path, on_agent):
     file = 'var.tfc_aws_dynamic_credentials.aliases["DNS"].shared_config_file'
     alias = f'alias = "dns"\nshared_config_files = [{file}]\n'

@@ -12,6 +12,7 @@ from .util import TIMEOUT_SECONDS, execute, hcl_attributes, unused_port, wait_fo
 
 AWAITING_USER = {"Needs Confirmation", "Policy Override", "Policy Checked", "Planned and Saved"}
 FINAL = {"applied", "planned_and_finished", "errored", "discarded", "canceled", "force_canceled"}
+VERDICTS = "providers/engines"
 
 
 class Daemon(Account):
@@ -34,6 +35,8 @@ class Daemon(Account):
         self.url = f"http://{self.host}"
         self.token = "token-of-the-test-owner"
         self.server = {"listen": self.host, "data_dir": self.data_dir, "isolation": "on"}
+        # The verdicts of engines' self-tests, by file name. The daemon starts with them.
+        self.verdicts: dict[str, str] = {}
         self.bucket = None
         self.server_blocks = ""
         self.extra_config = ""
@@ -105,6 +108,16 @@ class Daemon(Account):
             return self.log().count(self.READY) > starts
 
         wait_for("the daemon to start", is_ready)
+        known = self.final_verdicts()
+        for name, text in self.verdicts.items():
+            if name not in known and self.data_dir.exists():
+                write_files(self.data_dir / VERDICTS, {name: text})
+
+    def final_verdicts(self) -> dict[str, str]:
+        """The results of self-tests that the daemon would never repeat."""
+        files = (self.data_dir / VERDICTS).glob("[0-9a-f]" * 64)
+        stored = {file.name: file.read_text() for file in files}
+        return {name: text for name, text in stored.items() if json.loads(text)["stands_for"] is None}
 
     @property
     def pid(self):

@@ -22,11 +22,11 @@ def wait_for(description, condition):
     """Polls until `condition` returns a true value, and returns that value."""
     began = time.monotonic()
     # Polls slow the work that they wait for, so tests back off. Benchmarks need the precision.
-    longest_pause = 0.25 if "PYTEST_CURRENT_TEST" in os.environ else 0.05
+    shortest, longest = (0.1, 0.75) if "PYTEST_CURRENT_TEST" in os.environ else (0.05, 0.05)
     while not (value := condition()):
         waited = time.monotonic() - began
         assert waited < TIMEOUT_SECONDS, f"timed out waiting for {description}"
-        time.sleep(min(max(waited / 10, 0.05), longest_pause))
+        time.sleep(min(max(waited / 4, shortest), longest))
     return value
 
 
