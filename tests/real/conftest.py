@@ -20,6 +20,18 @@ from harness.tools import ENGINES, Engine
 
 _repository_names = (f"infra-{number}" for number in itertools.count(1))
 
+# How many tests .ci/extended may have. Unlike their time, that is the same on every machine.
+BUDGET = 700
+
+
+def pytest_collection_finish(session):
+    marks = [{mark.name for mark in test.iter_markers()} for test in session.items]
+    count = sum(names.isdisjoint({"core", "slow"}) for names in marks)
+    if count > BUDGET:
+        raise pytest.UsageError(
+            f'{count} tests have no mark, but {BUDGET} may. See CONTRIBUTING.md, "Test time".'
+        )
+
 
 @pytest.fixture(scope="session")
 def verdicts():
