@@ -35,7 +35,7 @@ class Daemon(Account):
         self.url = f"http://{self.host}"
         self.token = "token-of-the-test-owner"
         self.server = {"listen": self.host, "data_dir": self.data_dir, "isolation": "on"}
-        # The verdicts of engines' self-tests, by file name. The daemon starts with them.
+        # The verdicts of engines' self-tests, by file name. The daemon gets them once it is ready.
         self.verdicts: dict[str, str] = {}
         self.bucket = None
         self.server_blocks = ""

@@ -26,8 +26,8 @@ OFFLINE_MODE = true
 DB_TYPE = sqlite3
 SQLITE_JOURNAL_MODE = WAL
 [security]
-; One iteration, because each request of a test sends a password.
 INSTALL_LOCK = true
+; One iteration, because each request of a test sends a password.
 PASSWORD_HASH_ALGO = pbkdf2$1$50
 [webhook]
 ALLOWED_HOST_LIST = loopback
