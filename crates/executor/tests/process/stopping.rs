@@ -264,6 +264,7 @@ async fn optional_step_failures_are_only_logged() {
     let result = bench.run(&bench.spec([slow, shell("apply", "true"), optional("pull", "exit 3")])).await;
     assert_eq!(result.steps[0].ended, StepEnd::TimeLimit);
     assert_eq!((result.outcome, result.exit_code, result.killed), (Outcome::Succeeded, Some(0), false));
+    assert_eq!(result.steps[2].ended, StepEnd::Exited { code: 3 });
     assert!(bench.log().contains("signalbox: pull "));
 }
 
