@@ -308,8 +308,9 @@ workspace "network-prod" {
   #  run       = "plan-and-apply" # or "plan-only", "refresh-only" or "destroy"
   #}
 
-  auto_apply = false # if true, plans are applied without confirmation, except destroy plans
+  auto_apply = false # if true, most plans are applied without confirmation; see docs/guides/auto-apply.md
   #auto_apply_run_trigger = true # overrides auto_apply for triggered runs
+  #auto_apply_deletes     = ["aws_ecs_task_definition.*"] # pushes, triggers and schedules may delete these unreviewed
   #allow_destroy_plan     = false
 
   # These override the server's settings.
@@ -351,7 +352,7 @@ workspace "network-prod" {
   #terraform_workspace = "prod" # the value of terraform.workspace
   #parallelism         = 10     # 1 to 256
   #lock_timeout        = "30s"  # how long plan and apply wait for the backend's lock
-  #confirm_first_plan  = true   # users' first plans wait too; with false, not even a push's does
+  #confirm_first_plan  = true   # every first plan waits; with false, not even an unreviewed push's does
   #terragrunt          = true   # the working directory is a Terragrunt unit
 
   # Levels: read, plan (queue runs), write (confirm, cancel, lock, push state), admin (force-cancel, force-unlock).
