@@ -158,7 +158,7 @@ def measure_undo(count: int, has_own_roots: bool) -> bool:
 
 
 def with_history(count: int) -> Daemon:
-    """Each workspace has copies of one applied run, and every third has a flag of its own."""
+    """Each workspace has copies of one applied run, and every third is paused."""
     daemon = Daemon(Path.home() / f"commands-{count}")
     source = daemon.workspace("original", {"main.tf": TEMPLATE})
     for number in range(count):
@@ -191,7 +191,8 @@ def with_history(count: int) -> Daemon:
     daemon.sqlite("""UPDATE workspaces SET
             baseline = (SELECT baseline FROM workspaces WHERE name = 'original'),
             current_run = (SELECT id FROM runs WHERE workspace = workspaces.id ORDER BY seq DESC LIMIT 1);
-        INSERT INTO flags SELECT id, 0, 'upload', 'owner', created_at, current_run, NULL, name, 1, 0, 1
+        INSERT INTO pause_reasons (workspace, place, reason_key, scope, by_user, at, sentence, run)
+            SELECT id, 0, name, 'workspace', 'owner', created_at, 'pushed the state ' || name, current_run
             FROM workspaces WHERE seq % 3 = 0""")
     daemon.start()
     return daemon

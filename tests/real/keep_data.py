@@ -18,7 +18,7 @@ from harness.kept import BACKEND_PROXY
 from harness.servers import Postgres
 from harness.tools import TOOLS
 from harness.util import execute, write_files
-from keep_data_story import CHAPTERS, answers, flags
+from keep_data_story import CHAPTERS, answers, pauses
 from keep_data_story.story import Story
 
 
@@ -61,7 +61,7 @@ def keep(story: Story, kept: Path) -> None:
     daemon = story.daemon
     repository = story.repository
     answers.settle(story)
-    flags.assert_stored(story)
+    pauses.assert_stored(story)
 
     config = daemon.config_text()
     team = config[config.index("organization =") :].replace(repository.gitea.token, "token-of-the-forge")

@@ -10,12 +10,9 @@ from harness.daemon import Daemon, Run
 from harness.git import Clone, local_repository
 from harness.util import write_files
 from harness.workflow import (
-    SCHEDULE,
     await_status,
     connect,
-    fire_schedules,
     nth_run,
-    remote_state,
     run_of,
     runs,
     watch,
@@ -80,7 +77,7 @@ def await_frozen(run: Run) -> Run:
 def test_a_revert_ends_a_frozen_plan(daemon, signalbox, clone, consent):
     database = {"envs/app/database.tf": 'resource "terraform_data" "database" {}\n'}
     clone.push({"envs/app/main.tf": server("1")} | database)
-    watch(daemon, "app", clone.url, PUSH, auto_apply=consent != "confirmed")
+    watch(daemon, "app", clone.url, PUSH, auto_apply=consent != "confirmed", auto_apply_deletes=["*"])
     daemon.user("ada")
     daemon.user("bob")
     daemon.owners += ["ada", "bob"]
@@ -106,7 +103,7 @@ def test_restoring_a_root_ends_its_frozen_destroy_even_without_a_poll(daemon, si
     clone.push({"live/db/main.tf": server("1"), "live/app/main.tf": server("2")})
     discover(daemon, clone, "live", "live/**")
     start(daemon)
-    daemon.run("live-db").waits_for("first-plan").confirm().ends("Applied")
+    daemon.apply("live-db")
     end = freeze(signalbox)
     clone.git("rm", "-r", "live/db")
     push(daemon, clone, {})
@@ -203,27 +200,6 @@ def test_a_corrected_variable_repeats_the_plan_of_a_push(daemon, signalbox, clon
     assert daemon.outputs("app") == {"size": "right"}
 
 
-def test_a_schedule_does_not_apply_a_triggered_plan_that_a_user_discarded(daemon, signalbox):
-    daemon.workspace("net", {"main.tf": VARIABLE + server("var.size")}, remote_state_consumers=["app"])
-    files = {"main.tf": remote_state(daemon, "net") + server("local.net.size")}
-    daemon.workspace(
-        "app", files, SCHEDULE, run_triggers=["net"], auto_apply=True, auto_apply_run_trigger=False
-    )
-    daemon.start()
-    daemon.apply("net", "--var", "size=small")
-    nth_run(daemon, "app", 1).expect("Needs Confirmation").confirm().ends("Applied")
-    daemon.apply("net", "--var", "size=large")
-    nth_run(daemon, "app", 2).expect("Needs Confirmation").act("discard")
-
-    fire_schedules(daemon, 1)
-    scheduled = nth_run(daemon, "app", 3).waits_for("auto-apply-paused")
-    shown = signalbox("run", "show", scheduled.id)
-    assert "owner stopped" in shown
-    assert daemon.outputs("app") == {"size": "small"}
-    signalbox(*suggested(shown, "run confirm"), "--yes", "--follow")
-    assert daemon.outputs("app") == {"size": "large"}
-
-
 def test_a_pattern_orders_discovered_workspaces(daemon, signalbox, clone):
     clone.push({"README.md": "Infrastructure\n"})
     discover(daemon, clone, "staging", "live/staging/**")
@@ -260,7 +236,7 @@ def test_a_root_that_moves_into_a_frozen_directory_is_frozen(daemon, signalbox, 
     )
     discover(daemon, clone, "live", "live/**")
     start(daemon)
-    daemon.run("live-dev-db").waits_for("first-plan").confirm().ends("Applied")
+    daemon.apply("live-dev-db")
     end = freeze(signalbox, "live-prod-*")
     clone.git("mv", "live/dev/db", "live/prod/db")
     run_of(daemon, "live-dev-db", push(daemon, clone, {})).ends("No Changes")
@@ -367,26 +343,13 @@ def test_a_plan_waits_for_its_repository_after_a_freeze(daemon, signalbox, clone
     run.ends("Applied")
 
 
-def test_a_later_push_does_not_ship_a_rejected_destruction(daemon, signalbox, clone):
-    clone.push({"envs/app/main.tf": server("1"), "envs/app/db.tf": 'resource "terraform_data" "db" {}\n'})
-    watch(daemon, "app", clone.url, PUSH, auto_apply=True)
-    start(daemon)
-    daemon.apply("app")
-    end = freeze(signalbox)
-    await_frozen(run_of(daemon, "app", push(daemon, clone, {"envs/app/db.tf": ""}))).act("discard")
-    signalbox(*end)
-    run_of(daemon, "app", push(daemon, clone, {"envs/app/main.tf": server("2")})).waits_for(
-        "auto-apply-paused"
-    )
-
-
 def test_roots_that_are_deleted_together_are_destroyed_in_order(daemon, clone):
     clone.push({f"{stage}/{name}/main.tf": server("1") for stage in ("staging", "prod") for name in "ab"})
     discover(daemon, clone, "staging", "staging/**")
     discover(daemon, clone, "prod", "prod/**", depends_on=["staging-*"])
     start(daemon)
     for name in ("staging-a", "prod-a"):
-        daemon.run(name).waits_for("first-plan").confirm().ends("Applied")
+        daemon.apply(name)
     clone.git("rm", "-r", "staging/a", "prod/a")
     push(daemon, clone, {})
     upstream = nth_run(daemon, "staging-a", 2).waits_for("downstream-unfinished")
@@ -424,9 +387,9 @@ def test_blocks_change_without_mixing_up_states(daemon, clone, scratch):
     discover(daemon, clone, "old", "dev/**")
     discover(daemon, clone, "prod", "prod/**")
     start(daemon)
-    daemon.run("old-a-one").waits_for("first-plan").confirm().ends("Applied")
+    daemon.run("old-a-one").waits_for("new-external-state").confirm().ends("Applied")
     second = push(daemon, clone, {"dev/a/two.tfvars": "size = 2", "dev/a/common.tfvars": "size = 0"})
-    run_of(daemon, "old-a-two", second).waits_for("first-plan").confirm().ends("Applied")
+    run_of(daemon, "old-a-two", second).waits_for("new-external-state").confirm().ends("Applied")
 
     daemon.remove_workspace("old")
     discover(daemon, clone, "dev", "dev/**")
@@ -449,7 +412,7 @@ def test_a_confirmation_finds_a_revert_that_no_poll_has_seen(daemon, clone):
     clone.push({"live/db/main.tf": server("1"), "live/app/main.tf": server("2")})
     discover(daemon, clone, "live", "live/**")
     start(daemon)
-    daemon.run("live-db").waits_for("first-plan").confirm().ends("Applied")
+    daemon.apply("live-db")
     clone.git("rm", "-r", "live/db")
     push(daemon, clone, {"live/app/main.tf": server("3")})
     destroy = nth_run(daemon, "live-db", 2).expect("Needs Confirmation")
@@ -526,7 +489,7 @@ def test_roots_that_exchange_places_keep_their_resources(daemon, clone):
     discover(daemon, clone, "live", "live/**")
     start(daemon)
     for name in ("live-db", "live-db-v2"):
-        daemon.run(name).waits_for("first-plan").confirm().ends("Applied")
+        daemon.apply(name)
 
     clone.git("mv", "live/db", "live/db-legacy")
     clone.git("mv", "live/db-v2", "live/db")
@@ -536,3 +499,72 @@ def test_roots_that_exchange_places_keep_their_resources(daemon, clone):
     report = daemon.cli("config", "discovery").stdout
     assert "2 workspaces" in report
     assert "live/vendor: it is not searched" in report
+
+
+def test_the_override_of_a_suspended_user_releases_nothing(daemon, signalbox, clone):
+    daemon.user("bob")
+    daemon.owners.append("bob")
+    clone.push({f"envs/{name}/main.tf": server("1") for name in ("staging", "prod")})
+    watch(daemon, "staging", clone.url, PUSH, auto_apply=True)
+    watch(daemon, "prod", clone.url, PUSH, auto_apply=True, depends_on=["staging"])
+    start(daemon)
+    for name in ("staging", "prod"):
+        daemon.apply(name)
+    end = freeze(signalbox, "prod")
+    commit = push(daemon, clone, {"envs/staging/main.tf": "broken", "envs/prod/main.tf": server("2")})
+    held = run_of(daemon, "prod", commit).waits_for("upstream-failed")
+    Console(daemon, "bob")("run", "override", held.id, "upstream-failed", "--reason", "Urgent", "--yes")
+    held.waits_for("frozen")
+
+    signalbox("user", "suspend", "bob")
+    signalbox(*end)
+    held.ends("Canceled")
+    nth_run(daemon, "prod", 3).waits_for("upstream-failed")
+
+
+def test_the_policy_override_of_a_suspended_user_applies_nothing(daemon, signalbox, tmp_path):
+    policies = tmp_path / "policies"
+    policies.mkdir()
+    (policies / "sentinel.hcl").write_text('policy "never" { enforcement_level = "soft-mandatory" }\n')
+    (policies / "never.sentinel").write_text("main = rule { false }\n")
+    daemon.extra_config += f'policy_set "rules" {{\npath = "{policies}"\n}}\n'
+    daemon.user("bob")
+    daemon.owners.append("bob")
+    daemon.workspace("app", {"main.tf": server("1")})
+    daemon.start()
+    signalbox("freeze", "start", "app", "--reason", "Weekend")
+    run = daemon.run("app", "--auto-apply").expect("Policy Override")
+    Console(daemon, "bob")("run", "override", run.id, "--yes")
+    run.waits_for("frozen")
+
+    signalbox("user", "suspend", "bob")
+    signalbox("freeze", "end")
+
+    assert "the override of bob no longer counts" in run.ends("Canceled").text()
+
+
+def test_approvals_carry_over_only_to_the_run_that_replaces_theirs(daemon):
+    files, access = {"main.tf": server("1")}, {"ops": "write"}
+    for name in ("ada", "bob"):
+        daemon.user(name)
+    daemon.extra_config += 'team "ops" { members = ["ada", "bob"] }\n'
+    daemon.extra_config += 'approval "app" {\nworkspaces = ["app"]\nteams = ["ops"]\ncount = 2\n}\n'
+    daemon.workspace("app", files, access=access)
+    daemon.start()
+    first = daemon.run("app").waits_for("needs-approval")
+    Console(daemon, "ada")("run", "confirm", first.id, "--yes")
+
+    daemon.cli("run", "replan", first.id)
+    second = nth_run(daemon, "app", 2).waits_for("needs-approval")
+    assert (
+        f"matches that of {first.id}, which it replaces, so it has the confirmation of ada" in second.text()
+    )
+
+    daemon.workspace("app", files, backend_config={"lock": True}, access=access)
+    daemon.reload()
+    second.ends("Discarded")
+    daemon.workspace("app", files, access=access)
+    daemon.reload()
+    other = daemon.run("app").waits_for("needs-approval")
+    Console(daemon, "bob")("run", "confirm", other.id, "--yes")
+    assert "needs-approval" in other.codes()

@@ -141,7 +141,7 @@ def test_planning_again_takes_new_values_and_pauses_nothing(daemon, signalbox):
     old.ends("Discarded")
     again = nth_run(daemon, "app", 2).expect("Needs Confirmation")
     assert new == same == again.id
-    assert "flagged" not in signalbox("workspace", "show", "app").lower()
+    assert "paused" not in signalbox("workspace", "show", "app").lower()
     again.confirm().ends("Applied")
     assert daemon.outputs("app") == {"all": "large own"}
     assert "has no plan left" in signalbox("run", "replan", again.id, status=1)

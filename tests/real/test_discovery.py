@@ -79,9 +79,11 @@ def test_add_move_and_delete_by_pull_request(daemon, repository, scratch, kind):
     daemon.serve()
     await_status(repository, head, "success")
     await_comment(repository.comments, number, "+ create   terraform_data.file")
-    run = await_confirmation(run_of(daemon, "prod-dns", repository.merge(number)))
     assert not marker.exists()
-    run.confirm().expect("Applied")
+    run = run_of(daemon, "prod-dns", repository.merge(number))
+    if kind == "unit":
+        run.waits_for("new-external-state").confirm()
+    run.ends("Applied")
 
     head, number = propose(repository, "move", {}, "mv", "live/dns", "live/zones")
     await_status(repository, head, "success")

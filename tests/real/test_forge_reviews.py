@@ -191,13 +191,17 @@ def test_review_can_be_withdrawn_while_a_freeze_holds_the_apply(daemon, tmp_path
         assert "needs-approval" in run_of(daemon, "prod", merged).codes()
 
 
-def test_comment_promises_no_review_for_a_first_plan_that_will_wait(daemon, tmp_path):
+@pytest.mark.parametrize(
+    ("setting", "way"),
+    [(True, "in Signalbox after the merge"), (None, "by approving this pull request")],
+    ids=["confirmed", "default"],
+)
+def test_comment_promises_a_review_only_for_a_first_plan_that_will_not_wait(daemon, tmp_path, setting, way):
     with closing(GitHub(tmp_path / "forge")) as forge:
         forge.clone.push(monorepo("prod", "new"))
         take_reviews(daemon, forge.clone_url, forge.connection())
-        watch(
-            daemon, "new", forge.clone_url, auto_apply=True, confirm_first_plan=None, access={"ops": "write"}
-        )
+        settings = {"auto_apply": True, "confirm_first_plan": setting, "access": {"ops": "write"}}
+        watch(daemon, "new", forge.clone_url, **settings)
         daemon.restart()
         number, _ = forge.open("large", {"envs/new/main.tf": root("large")}, author="maintainer")
-        await_comment(forge.comments_of, number, "can give it in Signalbox after the merge")
+        await_comment(forge.comments_of, number, f"can give it {way}")

@@ -10,6 +10,7 @@ from harness.git import Clone
 from harness.util import execute, wait_for
 from harness.workflow import run_of, watch
 
+PAUSED, UNREVIEWED = "auto-apply-paused", "unreviewed-destruction"
 NAMED = 'resource "terraform_data" "named" { triggers_replace = terraform.workspace }\n'
 
 
@@ -94,7 +95,7 @@ def test_changed_setting_is_predicted_and_needs_confirmation(site, settings, cod
     site.clone.git("push", "--quiet", site.clone.url, "HEAD:refs/heads/dev")
     assert text in site.preview(**settings)
 
-    site.configure(**settings)
+    site.configure(**settings, auto_apply_deletes=["terraform_data.a"])
     run = site.push(branch=settings.get("ref", "main"))
     assert text in held(run, code)
     run.confirm().expect("Applied")
@@ -142,7 +143,7 @@ def test_forgotten_resources_are_not_created_unattended(site, tmp_path):
     site.push().expect("Applied")
     site.daemon.cli("state", "rollback", "app", str(first))
     run = site.push()
-    held(run, "state-replaced")
+    held(run, PAUSED)
     run.confirm().expect("Applied")
 
     def upload(change):
@@ -153,10 +154,10 @@ def test_forgotten_resources_are_not_created_unattended(site, tmp_path):
 
     upload(lambda resources: resources)
     run = site.push()
-    held(run, "state-replaced")
+    held(run, PAUSED)
     run.confirm().expect("Applied")
     upload(lambda resources: resources[1:])
-    held(site.push(), "state-replaced")
+    held(site.push(), PAUSED)
 
 
 @pytest.mark.slow
@@ -173,8 +174,8 @@ def test_external_state_must_be_the_expected_one(site, scratch):
     # The first discard pauses auto-apply.
     for state, *codes in [
         ("", "empty-state"),
-        (unrelated, "unrelated-state", "auto-apply-paused"),
-        (older, "older-state", "auto-apply-paused"),
+        (unrelated, "unrelated-state", PAUSED),
+        (older, "older-state", PAUSED),
     ]:
         path.write_text(state)
         run = site.push()
@@ -182,7 +183,7 @@ def test_external_state_must_be_the_expected_one(site, scratch):
         discard(run)
     path.write_text(newest)
     run = site.push()
-    held(run, "auto-apply-paused")
+    held(run, PAUSED)
     run.confirm().expect("Applied")
     site.push().expect("Applied")
 
@@ -201,10 +202,10 @@ def test_failed_apply_of_a_change_makes_undoing_it_wait(site):
     site.push().expect("Applied")
     site.configure(working_directory="b")
     run = site.push({"b/main.tf": resource("b", "false")})
-    held(run, "source-changed")
+    held(run, "source-changed", UNREVIEWED)
     run.confirm().expect("Apply Errored")
     site.configure()
-    held(site.push(), "partial-change")
+    held(site.push(), UNREVIEWED, PAUSED)
 
 
 @pytest.mark.slow
@@ -215,19 +216,7 @@ def test_killed_apply_makes_the_next_push_wait(site, daemon):
     killed.expect("Apply Errored")
     if daemon.is_locked("app"):
         daemon.cli("workspace", "unlock", "app")
-    held(site.push({"a/slow.tf": resource("slow")}), "incomplete-apply")
-
-
-@pytest.mark.slow
-def test_first_push_after_a_restore_waits(site, daemon, tmp_path):
-    site.configure()
-    site.push().expect("Applied")
-    daemon.admin("backup", tmp_path / "backup")
-    daemon.stop()
-    shutil.rmtree(daemon.data_dir)
-    daemon.admin("restore", tmp_path / "backup")
-    site.configure()
-    held(site.push(), "restored")
+    held(site.push({"a/slow.tf": resource("slow")}), PAUSED)
 
 
 @pytest.mark.slow
@@ -289,3 +278,18 @@ def test_plan_of_a_push_is_not_applied_to_a_newer_external_state(site, scratch):
     path.write_text(json.dumps(state))
     assert "Saved plan is stale" in run.confirm().expect("Apply Errored").log()
     assert json.loads(path.read_text()) == state
+
+
+def test_a_new_resource_does_not_hide_that_a_push_destroys_the_rest(site, daemon):
+    site.configure(auto_apply_deletes=["*"])
+    daemon.apply("app")
+    held(site.push({"a/main.tf": resource("new")}), "destroys-everything")
+
+
+def test_a_push_does_not_create_everything_again_in_a_new_data_directory(site, daemon):
+    site.configure(confirm_first_plan=None)
+    daemon.apply("app")
+    daemon.stop()
+    shutil.rmtree(daemon.data_dir)
+    site.configure(confirm_first_plan=None)
+    held(site.push(), "first-plan")

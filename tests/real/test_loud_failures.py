@@ -121,3 +121,18 @@ def test_an_undo_on_a_full_disk_names_the_disk(daemon):
         result = daemon.cli("change", "undo", "latest", status=1)
         assert "space" in result.stderr
         assert "earlier code" not in result.stderr
+
+
+def test_a_targeted_run_does_not_hide_a_failed_plan(daemon):
+    source = daemon.workspace("app", {"main.tf": SIZED})
+    daemon.start()
+    daemon.apply("app")
+    check = 'precondition {\ncondition = terraform_data.a.id == ""\nerror_message = "No."\n}'
+    (source / "broken.tf").write_text(
+        f'resource "terraform_data" "other" {{\nlifecycle {{\n{check}\n}}\n}}\n'
+    )
+    daemon.run("app").ends("Plan Errored")
+
+    daemon.run("app", "--target", "terraform_data.a").ends("No Changes")
+
+    assert daemon.json("workspace", "show", "app")["status"]["currency"] == "unknown"

@@ -293,7 +293,7 @@ def test_everyday_tasks(daemon, reader, forge, scratch):
     run = hang()
     reader.follow("run cancel")
     run.ends("Canceled")
-    assert "stopped by" in reader.follow("workspace list")
+    assert "paused by" in reader.follow("workspace list")
     daemon.remove_workspace("review-42")
     write_files(daemon.directory, {"copy/signalbox.hcl": daemon.config_text()})
     assert "- workspace.review-42" in reader.follow("config diff")
@@ -497,7 +497,7 @@ def test_recovery(daemon, reader, clone, scratch):
     reader.own[r"(?<=undo )\w{7}"] = bad[:7]
     reader.follow("--only api", WAITS)
     last_run(daemon, "api").confirm().ends("Applied")
-    assert "undone by" in reader.follow("workspace list")
+    assert "paused by" in reader.follow("workspace list")
     release("1.0")
     assert "No Changes" in reader.follow("change show latest")
 

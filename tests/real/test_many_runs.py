@@ -153,3 +153,21 @@ def test_a_stopped_change_is_resumed_with_its_own_commit(daemon, signalbox, push
     retry = nth_run(daemon, "c", 4).expect("Needs Confirmation")
     assert '"small" -> "large"' in retry.text()
     assert "newer-commit" in retry.codes()
+
+
+def test_a_retry_does_not_replace_a_resource_twice(daemon, signalbox, tmp_path):
+    works = tmp_path / "works"
+    works.touch()
+    check = f'provisioner "local-exec" {{ command = "test -e {works}" }}'
+    flaky = f'resource "terraform_data" "app" {{\ndepends_on = [terraform_data.db]\n{check}\n}}\n'
+    daemon.workspace("app", {"main.tf": 'resource "terraform_data" "db" {}\n' + flaky})
+    daemon.start()
+    daemon.apply("app")
+    works.unlink()
+    replaces = ("--replace", "terraform_data.db", "--replace", "terraform_data.app")
+    failed = daemon.run("app", "--auto-apply", *replaces).ends("Apply Errored")
+
+    signalbox("run", "retry", failed.id)
+
+    nth_run(daemon, "app", 3).expect("Needs Confirmation")
+    assert runs(daemon, "app")[-1]["replace-addrs"] == ["terraform_data.app"]

@@ -158,7 +158,7 @@ def test_a_held_run_survives_a_crash_until_it_is_released(daemon, clone):
     override = ("run", "override", held.id, "upstream-failed", "--reason", "Urgent")
     assert "not authorized" in daemon.cli(*override, token="planner", status=1).stderr
     daemon.cli(*override)
-    await_event(held.expect("Applied"), "Urgent")
+    await_event(held.waits_for("auto-apply-paused").confirm().ends("Applied"), "Urgent")
 
 
 def test_a_changed_default_branch_starts_nothing_until_a_user_accepts_it(daemon, clone):

@@ -101,24 +101,6 @@ def test_a_confirmation_outlasts_only_a_variable_that_cannot_act(daemon, signalb
     wait_for(state, lambda: again.show()["state"] == state)
 
 
-def test_a_run_with_its_own_variables_ends_no_pause(daemon, signalbox, clone):
-    def main(default):
-        return f'variable "engine" {{ default = "{default}" }}\n' + SERVER.format("var.engine")
-
-    start(daemon, clone, auto_apply=True)
-    push(daemon, clone, main("v1")).ends("Applied")
-    signalbox("freeze", "start", "app", "--reason", "Incident 42")
-    assert "flagged" in signalbox("run", "discard", push(daemon, clone, main("v2")).waits_for("frozen").id)
-    signalbox("freeze", "end")
-
-    daemon.run("app", "--var", "engine=v1").ends("No Changes")
-
-    assert "behind" in signalbox("workspace", "show", "app").lower()
-    push(daemon, clone, main("v2") + "# Unrelated\n").waits_for("auto-apply-paused")
-    refusal = signalbox("change", "confirm", daemon.latest(), "--yes", status=1)
-    assert "owner stopped" in refusal
-
-
 def test_a_failed_hotfix_is_no_result_of_the_merge_that_it_displaced(daemon, signalbox, clone):
     start(daemon, clone, auto_apply=True)
     signalbox("freeze", "start", "app", "--reason", "Incident 42")
@@ -171,24 +153,6 @@ def test_an_engine_that_is_switched_behind_a_shim_repeats_the_plan(daemon, clone
     assert "OpenTofu" in nth_run(daemon, "app", 2).ends("Applied").log()
 
 
-def test_a_revert_supersedes_a_triggered_plan(daemon, signalbox, clone):
-    daemon.workspace("net", {"main.tf": SERVER.format(1)})
-    start(daemon, clone, auto_apply=True, run_triggers=["net"])
-    push(daemon, clone, SERVER.format(1)).ends("Applied")
-    signalbox("freeze", "start", "app", "--reason", "Incident 42")
-    signalbox("run", "discard", push(daemon, clone, SERVER.format(2)).waits_for("frozen").id)
-    signalbox("freeze", "end")
-    daemon.apply("net")
-    triggered = nth_run(daemon, "app", 3).waits_for("auto-apply-paused")
-
-    push(daemon, clone, SERVER.format(1)).ends("No Changes")
-
-    triggered.ends("Discarded")
-    assert "Up to date" in signalbox("workspace", "show", "app")
-    daemon.apply("app", "--destroy")
-    assert "Destroyed" in signalbox("workspace", "show", "app")
-
-
 def test_a_name_confirms_no_outdated_plan(daemon, signalbox):
     def configure(region):
         main = {"main.tf": 'variable "size" {}\n' + SERVER.format("var.size")}
@@ -221,5 +185,7 @@ def test_a_push_that_waited_in_a_backup_is_planned_again(daemon, signalbox, clon
     daemon.admin("restore", str(tmp_path / "backup"))
     daemon.start()
 
-    nth_run(daemon, "app", 2).waits_for("restored")
-    assert "stopped" not in signalbox("workspace", "show", "app")
+    nth_run(daemon, "app", 2).waits_for("auto-apply-paused")
+    shown = signalbox("workspace", "show", "app")
+    assert "a backup was restored" in shown
+    assert "stopped" not in shown

@@ -139,8 +139,9 @@ def test_a_hotfix_behind_a_held_run_is_told_how_to_go_first(daemon, signalbox, c
         return shared(resource("server", str(version), check))
 
     clone.push(module(1))
-    watch(daemon, "staging", clone.url, PUSH, auto_apply=True)
-    watch(daemon, "prod", clone.url, PUSH, auto_apply=True, depends_on=["staging"])
+    unattended = {"auto_apply": True, "auto_apply_deletes": ["module.main"]}
+    watch(daemon, "staging", clone.url, PUSH, **unattended)
+    watch(daemon, "prod", clone.url, PUSH, depends_on=["staging"], **unattended)
     start(daemon, "staging", "prod")
     (scratch / "outage").touch()
     held = run_of(daemon, "prod", push(daemon, clone, module(2), "Ship version 2"))
@@ -148,17 +149,14 @@ def test_a_hotfix_behind_a_held_run_is_told_how_to_go_first(daemon, signalbox, c
     shown = signalbox("run", "show", held.id, "--verbose")
     assert "Ship version 2" in shown.partition("An override ships these commits")[2]
 
-    # The hotfix has the code that failed in staging, so `auto_apply` does not cover it.
+    (scratch / "outage").unlink()
     command = suggested_override(signalbox("run", "start", "prod"), "Hotfix", "earlier-run-held")
     signalbox(*command)
-    hotfix = Run(daemon, command[2])
-    hotfix.waits_for("upstream-not-applied")
+    Run(daemon, command[2]).ends("Applied")
     held.expect("Discarded")
 
-    (scratch / "outage").unlink()
     signalbox(*suggested(shown, "run retry"))
     nth_run(daemon, "staging", 3).expect("Needs Confirmation").confirm().expect("Applied")
-    signalbox(*suggested(signalbox("run", "show", hotfix.id), "run confirm"), "--yes", "--follow")
     assert resources(daemon, "prod")[0]["instances"][0]["attributes"]["triggers_replace"]["value"] == 2
 
 

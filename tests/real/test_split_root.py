@@ -12,7 +12,7 @@ from harness.forges import start_forge
 from harness.git import local_repository
 from harness.guides import blocks
 from harness.util import execute, hcl_attributes, wait_for, write_files
-from harness.workflow import connect, run_of, watch
+from harness.workflow import await_status, connect, run_of, watch
 
 GUIDE = "guides/split-a-root.md"
 (WORKSPACES,) = blocks(GUIDE, "hcl")
@@ -22,7 +22,7 @@ MOVE_STATE, UNLOCK = blocks(GUIDE, "sh")
 BUCKET = IMPORTED.split("import {")[0]
 STAYS = 'resource "terraform_data" "stays" {}\n'
 PET = 'resource "random_pet" "name" {}\n'
-CLAIMED = "destroys-claimed-resource"
+CLAIMED, UNREVIEWED = "destroys-claimed-resource", "unreviewed-destruction"
 ROOTS = ("storage", "app")
 
 each_backend = pytest.mark.parametrize("backend", ["signalbox", pytest.param("s3", marks=pytest.mark.slow)])
@@ -66,11 +66,11 @@ def start(daemon, forge, moto, files, workspaces=WORKSPACES):
 
 
 def propose(daemon, forge, branch, files):
-    """Opens a pull request, and waits until the roots that it edits have their runs."""
+    """Opens a pull request, and waits until the roots that it edits are planned."""
     number, head = forge.open(branch, files)
     daemon.cli("vcs", "sync")
     for root in {path.split("/")[0] for path in files}:
-        run_of(daemon, root, head)
+        await_status(forge, head, "success", f"signalbox/{root}")
     return number
 
 
@@ -101,8 +101,11 @@ def test_the_guide(daemon, forge, moto, backend):
     number = propose(daemon, forge, "split", files | backend_file(moto, backend, "storage"))
     follow(daemon, REVIEW, number)
     commit = merge(daemon, forge, number)
-    run_of(daemon, "storage", commit).waits_for("new-external-state" if backend == "s3" else "first-plan")
-    run_of(daemon, "app", commit).waits_for("upstream-unfinished")
+    if backend == "s3":
+        new = run_of(daemon, "storage", commit).waits_for("new-external-state")
+        run_of(daemon, "app", commit).waits_for("upstream-unfinished")
+        new.confirm()
+    run_of(daemon, "app", commit).ends("Applied")
     follow(daemon, ROLLOUT, number)
 
     commit = forge.clone.reset().push({"storage/logs.tf": BUCKET, "app/logs.tf": ""})
@@ -138,13 +141,14 @@ def test_a_forgotten_removed_block_and_a_revert_destroy_nothing(daemon, forge, m
 
     # `app` depends on `storage`, so it cannot plan before that is applied.
     commit = push(daemon, forge, {"storage/logs.tf": "", "app/logs.tf": BUCKET})
-    revert = run_of(daemon, "storage", commit).waits_for(CLAIMED)
-    assert "aws_s3_bucket.logs, whose code has moved to workspace app" in revert.text()
+    revert = run_of(daemon, "storage", commit).waits_for(UNREVIEWED)
+    assert "deletes or replaces aws_s3_bucket.logs" in revert.text()
     moto.client("s3").head_bucket(Bucket="acme-logs")
 
 
 @pytest.mark.slow
-def test_an_import_counts_before_it_is_planned(daemon, forge, moto):
+@pytest.mark.parametrize("way", ["push", "pull request"])
+def test_a_bucket_is_kept_although_its_import_is_planned_later(daemon, forge, moto, way):
     workspaces = """
     workspace "app" { working_directory = "app" }
     workspace "storage" {
@@ -152,82 +156,42 @@ def test_an_import_counts_before_it_is_planned(daemon, forge, moto):
       depends_on        = ["app"]
     }
     """
-    others = "".join(BUCKET.replace("logs", name) for name in ("cache", "tmp"))
-    app = {"app/main.tf": moto.provider() + STAYS, "app/logs.tf": BUCKET, "app/others.tf": others}
-    start(daemon, forge, moto, app, workspaces)
+    start(daemon, forge, moto, {"app/main.tf": moto.provider() + STAYS, "app/logs.tf": BUCKET}, workspaces)
 
-    # The root `archive` has no workspace, and no one claims the bucket `tmp`.
     files = {"storage/main.tf": moto.provider(), "storage/logs.tf": IMPORTED, "app/logs.tf": ""}
-    files |= {"archive/main.tf": IMPORTED.replace("logs", "cache"), "app/others.tf": ""}
-    commit = push(daemon, forge, files)
-    shown = " ".join(run_of(daemon, "app", commit).waits_for(CLAIMED).text().split())
-    assert "destroys aws_s3_bucket.logs, for which workspace storage has a new import block" in shown
-    assert "destroys aws_s3_bucket.cache, for which another root has a new import block" in shown
+    if way == "push":
+        commit = push(daemon, forge, files)
+        code, warning = UNREVIEWED, "deletes or replaces aws_s3_bucket.logs"
+    else:
+        commit = merge(daemon, forge, propose(daemon, forge, "split", files))
+        code, warning = CLAIMED, "destroys aws_s3_bucket.logs, which workspace storage imports"
+    assert warning in " ".join(run_of(daemon, "app", commit).waits_for(code).text().split())
     run_of(daemon, "storage", commit).waits_for("upstream-unfinished")
 
-    files = {"app/logs.tf": REMOVED, "app/others.tf": REMOVED.replace("logs", "cache")}
-    run_of(daemon, "app", push(daemon, forge, files)).ends("Applied")
-    buckets = {bucket["Name"] for bucket in moto.client("s3").list_buckets()["Buckets"]}
-    assert buckets - {STATE_BUCKET} == {"acme-logs", "acme-cache"}
+    run_of(daemon, "app", push(daemon, forge, {"app/logs.tf": REMOVED})).ends("Applied")
+    moto.client("s3").head_bucket(Bucket="acme-logs")
 
 
 @pytest.mark.slow
-def test_an_import_in_another_repository_counts_until_it_is_withdrawn(daemon, forge, moto, tmp_path):
+def test_an_import_in_another_repository_counts_while_its_plan_waits(daemon, forge, moto, tmp_path):
     other = local_repository(tmp_path / "other")
-    # Terragrunt's files are read whether or not the workspace is a unit.
-    generated = f'generate "imports" {{\n  contents = <<EOF\n{IMPORTED}EOF\n}}\n'
-    other.push({"main.tf": moto.provider(), "terragrunt.hcl": generated})
+    other.push({"main.tf": moto.provider(), "logs.tf": IMPORTED})
     watch(daemon, "storage", other.url, vcs="push = false\npull_requests = null", working_directory=None)
     app = {"app/main.tf": moto.provider() + STAYS, "app/logs.tf": BUCKET}
     start(daemon, forge, moto, app, 'workspace "app" {\nworking_directory = "app"\ndescription = "App"\n}\n')
+    run_of(daemon, "app", push(daemon, forge, {"app/logs.tf": ""})).waits_for(UNREVIEWED)
+    run_of(daemon, "app", push(daemon, forge, {"app/logs.tf": BUCKET})).ends("No Changes")
 
+    importing = daemon.run("storage", "--auto-apply=false").expect("Needs Confirmation")
     number = propose(daemon, forge, "delete", {"app/logs.tf": ""})
-    warning = "destroys aws_s3_bucket.logs, for which {} has a new import block"
+    warning = "destroys aws_s3_bucket.logs, which {} imports"
     wait_for("the warning", lambda: warning.format("another workspace") in "".join(forge.comments(number)))
     waiting = run_of(daemon, "app", merge(daemon, forge, number)).waits_for(CLAIMED)
     assert warning.format("workspace storage") in " ".join(waiting.text().split())
 
-    other.push({"terragrunt.hcl": ""})
-    daemon.cli("vcs", "sync")
-    run_of(daemon, "app", push(daemon, forge, {"app/logs.tf": "# Deleted\n"})).ends("Applied")
-
-
-@pytest.mark.slow
-def test_an_import_in_the_source_of_another_repositorys_unit_counts(daemon, forge, moto, tmp_path):
-    other = local_repository(tmp_path / "other")
-    units = {
-        f"live/{name}/terragrunt.hcl": f'terraform {{ source = "../../modules/{name}" }}\n'
-        for name in ("storage", "dns")
-    }
-    other.push(units | {"modules/storage/logs.tf": IMPORTED, "modules/dns/main.tf": STAYS})
-    for name in ("storage", "dns"):
-        unit = {"working_directory": f"live/{name}", "terragrunt": True}
-        watch(daemon, name, other.url, vcs="push = false\npull_requests = null", **unit)
-    app = {"app/main.tf": moto.provider() + STAYS, "app/logs.tf": BUCKET}
-    start(daemon, forge, moto, app, 'workspace "app" {\nworking_directory = "app"\ndescription = "App"\n}\n')
-
-    waiting = run_of(daemon, "app", push(daemon, forge, {"app/logs.tf": ""})).waits_for(CLAIMED)
-
-    text = " ".join(waiting.text().split())
-    assert "for which workspace storage has a new import block" in text
-    assert "workspace dns" not in text
-
-
-@pytest.mark.slow
-def test_a_destroy_waits_while_another_repository_cannot_be_searched(daemon, forge, moto, tmp_path):
-    other = local_repository(tmp_path / "other")
-    other.push({"main.tf": moto.provider()})
-    watch(daemon, "storage", other.url, vcs="push = false\npull_requests = null", working_directory=None)
-    app = {"app/main.tf": moto.provider() + STAYS, "app/logs.tf": BUCKET}
-    start(daemon, forge, moto, app, 'workspace "app" {\nworking_directory = "app"\ndescription = "App"\n}\n')
-    daemon.stop()
-    (tmp_path / "other").rename(tmp_path / "moved")
-
-    commit = forge.clone.reset().push({"app/logs.tf": ""})
-    daemon.start()
-
-    waiting = run_of(daemon, "app", commit).waits_for(CLAIMED)
-    assert "could not be searched" in " ".join(waiting.text().split())
+    importing.confirm().ends("Applied")
+    run_of(daemon, "app", push(daemon, forge, {"app/logs.tf": REMOVED})).ends("Applied")
+    moto.client("s3").head_bucket(Bucket="acme-logs")
 
 
 def test_a_workspace_with_its_own_backend_claims_what_it_has_just_created(daemon, forge, moto):
@@ -243,17 +207,14 @@ def test_a_workspace_with_its_own_backend_claims_what_it_has_just_created(daemon
 
 @pytest.mark.slow
 def test_two_pull_requests_move_a_bucket_and_move_it_back(daemon, forge, moto):
-    def apply(root, files, counts, confirm=False):
+    def apply(root, files, counts):
         commit = merge(daemon, forge, propose(daemon, forge, f"{root}-{counts.split()[-1]}", files))
-        run = run_of(daemon, root, commit)
-        if confirm:
-            run.waits_for("first-plan").confirm()
-        assert counts in run.ends("Applied").text()
+        assert counts in run_of(daemon, root, commit).ends("Applied").text()
 
     start(daemon, forge, moto, {"app/main.tf": moto.provider() + STAYS, "app/logs.tf": BUCKET})
     imported = "1 imported, 0 added, 0 changed, 0 destroyed"
     forgotten = "0 added, 0 changed, 0 destroyed, 1 forgotten"
-    apply("storage", {"storage/main.tf": moto.provider(), "storage/logs.tf": IMPORTED}, imported, True)
+    apply("storage", {"storage/main.tf": moto.provider(), "storage/logs.tf": IMPORTED}, imported)
     apply("app", {"app/logs.tf": REMOVED}, forgotten)
     apply("app", {"app/logs.tf": IMPORTED}, imported)
     apply("storage", {"storage/logs.tf": REMOVED}, forgotten)
@@ -285,19 +246,12 @@ def test_moving_a_state(daemon, forge, moto, terraform, tmp_path, backend):
 
 
 @pytest.mark.slow
-def test_a_moved_block_counts_whatever_the_other_workspace_has_applied_since(daemon, forge, moto):
+def test_a_block_that_a_push_moves_without_an_import_is_not_destroyed(daemon, forge, moto):
     network = 'resource "aws_vpc" "main" { cidr_block = "10.0.0.0/16" }\n'
     workspaces = "".join(f'workspace "{name}" {{ working_directory = "{name}" }}\n' for name in ROOTS)
     roots = {f"{name}/main.tf": moto.provider() + STAYS for name in ROOTS}
     start(daemon, forge, moto, roots | {"app/network.tf": network}, workspaces)
     daemon.apply("storage")
-    daemon.cli("workspace", "lock", "app")
-
     moved = push(daemon, forge, {"app/network.tf": "", "storage/network.tf": network})
     run_of(daemon, "storage", moved).ends("Applied")
-    later = push(daemon, forge, {"storage/later.tf": STAYS.replace("stays", "later")})
-    run_of(daemon, "storage", later).ends("Applied")
-    daemon.cli("workspace", "unlock", "app")
-
-    waiting = run_of(daemon, "app", moved).waits_for(CLAIMED)
-    assert "aws_vpc.main, whose code has moved to workspace storage" in waiting.text()
+    assert "deletes or replaces aws_vpc.main" in run_of(daemon, "app", moved).waits_for(UNREVIEWED).text()

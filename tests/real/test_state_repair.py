@@ -83,7 +83,7 @@ def test_edits_equal_bare_terraform(daemon, signalbox, terraform, moto, tmp_path
         assert not daemon.is_locked("app")
         assert runs(daemon, "next") == []
         assert 'module.app.terraform_data.web["a"]' in signalbox("search", "terraform_data.web")
-        assert "owner repaired the state" in daemon.run("app").waits_for("state-replaced").text()
+        assert "owner repaired the state" in daemon.run("app").waits_for("auto-apply-paused").text()
 
 
 def test_an_edit_shows_its_effect_and_obeys_rules_and_freezes(daemon, signalbox):
@@ -130,10 +130,11 @@ def test_an_edit_of_a_state_that_has_changed_edits_nothing(daemon, signalbox, te
     signalbox(*suggested(run.text(), "run retry"))
     retry = nth_run(daemon, "app", 3).expect("Needs Confirmation")
     assert "3 to forget" in retry.text()
-    assert "state-replaced" not in retry.codes()
+    # The failed repair has paused the workspace. The retry does not show its own reason.
+    assert retry.codes().count("auto-apply-paused") == 1
 
 
-def test_mistakes_change_nothing_and_pause_nothing(daemon, signalbox):
+def test_mistakes_change_nothing_but_pause_the_workspace(daemon, signalbox):
     start_tainted(daemon)
     before = daemon.cli("state", "pull", "app").stdout
 
@@ -145,7 +146,7 @@ def test_mistakes_change_nothing_and_pause_nothing(daemon, signalbox):
     waiting_edit(daemon, "rm", "terraform_data.db")[0].act("discard")
 
     assert daemon.cli("state", "pull", "app").stdout == before
-    assert " by " not in signalbox("workspace", "list")
+    assert "paused by owner" in signalbox("workspace", "list")
 
 
 def test_a_state_is_repaired_although_no_plan_works(daemon, signalbox):

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from harness.console import Console, suggested, suggested_override
+from harness.console import Console, suggested
 from harness.daemon import Run
 from harness.git import local_repository
 from harness.pages import hidden_fields, page
@@ -118,7 +118,7 @@ def test_one_undo_with_one_approval_restores_three_stages(daemon, gitea, reposit
     assert ended["staging"]["applied-at"] <= ended["dev"]["applying-at"]
     restored = [[f"{name}-v1"] for name in STAGES]
     assert [inputs(daemon, name) for name in STAGES] == restored
-    assert all("undone by" in line for line in ada("workspace", "list").splitlines()[1:])
+    assert all("paused by ada" in line for line in ada("workspace", "list").splitlines()[1:])
     assert "behind" in ada("workspace", "show", "prod").lower()
 
     daemon.apply("dns")
@@ -130,6 +130,8 @@ def test_one_undo_with_one_approval_restores_three_stages(daemon, gitea, reposit
     revert = merge("revert", GOOD)
     for name in STAGES:
         run_of(daemon, name, revert).ends("No Changes")
+    assert ada("workspace", "resume", "dev", "--downstream").count(": resumed") == len(STAGES)
+    for name in STAGES:
         assert "up to date" in ada("workspace", "show", name).lower()
     assert " by " not in ada("workspace", "list")
     by_hand = write_files(tmp_path / "by-hand", FILES)
@@ -180,21 +182,6 @@ def test_an_upstream_undo_waits_across_a_crash_and_a_failure_downstream(daemon, 
     again.confirm()
     undo["dev"].ends("Applied")
     assert [inputs(daemon, name) for name in STAGES] == [[f"{name}-v1"] for name in STAGES]
-
-
-def test_a_failed_release_that_changed_nothing_is_not_repeated_unattended(daemon, release):
-    push = release()
-    fails = 'resource "terraform_data" "bad" {\nlifecycle {\nprecondition {\n'
-    fails += 'condition = timestamp() == var.name\nerror_message = "No."\n}\n}\n}\n'
-    bad = push(GOOD + fails)
-    run_of(daemon, "dev", bad).ends("Apply Errored")
-
-    _, undo = queued(daemon, "change", "undo", "latest")
-
-    undo["dev"].ends("No Changes")
-    assert list(undo) == ["dev"]
-    run_of(daemon, "staging", bad).ends("Discarded")
-    daemon.run("dev").waits_for(PAUSED)
 
 
 def test_an_undo_names_later_changes_and_what_it_creates_again(daemon, signalbox):
@@ -279,40 +266,6 @@ def test_an_undo_needs_permission_and_waits_for_a_freeze(daemon, signalbox):
     wait_for("the earlier value", lambda: inputs(daemon, "app") == ["a"])
 
 
-def test_a_user_who_discards_their_undo_leaves_the_flag_of_one_who_asked_for_it_too(daemon, signalbox):
-    daemon.user("ada")
-    daemon.owners.append("ada")
-    daemon.workspace("app", {"main.tf": 'variable "size" { default = "a" }\n' + server("${var.size}")})
-    daemon.start()
-    daemon.apply("app")
-    signalbox("run", "start", "*", "--auto-apply", "--var", "size=b", "--follow")
-    change = daemon.json("change", "show", "latest")["id"]
-    _, undo = queued(daemon, "change", "undo", change)
-    daemon.cli("change", "undo", change, token="ada")
-
-    undo["app"].expect("Needs Confirmation").act("discard")
-
-    shown = daemon.run("app", "--auto-apply").waits_for(PAUSED).text()
-    assert "Ada undid" in shown
-    assert "Owner undid" not in shown
-
-
-def test_an_undo_pauses_the_runs_that_are_already_queued(daemon, signalbox, release):
-    push = release()
-    bad = run_of(daemon, "prod", push(BAD)).ends("Applied").show()["change"]
-    signalbox("workspace", "lock", "dev")
-    later = run_of(daemon, "dev", push(BAD + server("unrelated").replace("server", "other")))
-
-    _, undo = queued(daemon, "change", "undo", bad, "--only", "dev")
-    signalbox("workspace", "unlock", "dev")
-
-    later.waits_for(PAUSED)
-    shown = signalbox("change", "show", "latest")
-    signalbox(*suggested_override(shown, "Incident 42", "earlier-run-needs-user"))
-    undo["dev"].expect("Needs Confirmation").confirm().ends("Applied")
-    assert inputs(daemon, "dev") == ["dev-v1"]
-
-
 def test_an_undo_restores_the_variables_of_the_earlier_run(daemon, signalbox):
     variables = (
         'variable "image" { default = "latest" }\nvariable "key" {\ndefault = ""\nsensitive = true\n}\n'
@@ -320,13 +273,14 @@ def test_an_undo_restores_the_variables_of_the_earlier_run(daemon, signalbox):
     daemon.workspace("app", {"main.tf": variables + server("${var.image}")})
     daemon.start()
     daemon.apply("app", "--var", "image=v40", "--var", "key=secret")
-    after_secret = daemon.run("app", "--var", "image=v41").waits_for("hotfix").confirm().ends("Applied")
+    after_secret = (
+        daemon.run("app", "--var", "image=v41").expect("Needs Confirmation").confirm().ends("Applied")
+    )
     daemon.apply("app", "--var", "image=v42")
-    daemon.run("app").expect("Needs Confirmation").act("discard")
 
     signalbox("run", "undo", "app")
 
-    nth_run(daemon, "app", 5).expect("Needs Confirmation").confirm().ends("Applied")
+    nth_run(daemon, "app", 4).expect("Needs Confirmation").confirm().ends("Applied")
     assert inputs(daemon, "app") == ["v41"]
     assert "its earlier run had secret variables" in signalbox("run", "undo", after_secret.id, status=1)
 
@@ -365,3 +319,48 @@ def test_a_root_that_has_moved_is_left_out(daemon, signalbox):
     daemon.run("app").expect("Needs Confirmation").confirm().ends("Applied")
 
     assert "directory or variable files have changed" in signalbox("run", "undo", "app", status=1)
+
+
+def test_an_undo_does_not_destroy_what_a_repair_has_moved(daemon, signalbox):
+    database = 'resource "terraform_data" "{}" {{}}\n'
+    source = daemon.workspace("app", {"main.tf": database.format("db") + server("v1")})
+    daemon.start()
+    daemon.apply("app")
+    signalbox("state", "mv", "app", "terraform_data.db", "terraform_data.primary", "--yes")
+    (source / "main.tf").write_text(database.format("primary") + server("v2"))
+    renamed = daemon.run("app", "--auto-apply").waits_for(PAUSED).confirm().ends("Applied")
+
+    _, undo = queued(daemon, "run", "undo", renamed.id)
+    assert "state mv app terraform_data.primary terraform_data.db" in undo["app"].ends("Plan Errored").text()
+
+
+def test_a_crash_leaves_all_of_an_undo_or_none(daemon, signalbox, release):
+    bad = release()(BAD)
+    run_of(daemon, "prod", bad).ends("Applied")
+    undos = "SELECT count(*) FROM runs WHERE options LIKE '%\"undoes\"%'"
+    # The database refuses the last of the undo's runs, as a crash before it would.
+    daemon.sqlite(
+        f"CREATE TRIGGER crash BEFORE INSERT ON runs WHEN ({undos}) = 2 BEGIN SELECT RAISE(ABORT, 'x'); END"
+    )
+    signalbox("change", "undo", bad[:8], status=1)
+    assert int(daemon.sqlite(undos)) == 0
+    assert "paused" not in signalbox("workspace", "list")
+
+    daemon.sqlite("DROP TRIGGER crash")
+    signalbox("change", "undo", bad[:8])
+    assert int(daemon.sqlite(undos)) == len(STAGES)
+
+
+def test_a_trigger_does_not_undo_the_rollback_of_a_directory(daemon):
+    daemon.workspace("net", {"main.tf": server("small")})
+    source = daemon.workspace("app", {"main.tf": server("good")}, auto_apply=True, run_triggers=["net"])
+    daemon.start()
+    good = daemon.apply("app")
+    (source / "main.tf").write_text(server("bad"))
+    daemon.apply("app")
+    daemon.cli("run", "retry", good.id)
+    nth_run(daemon, "app", 3).expect("Needs Confirmation").confirm().ends("Applied")
+
+    daemon.apply("net")
+
+    assert "applied older code" in nth_run(daemon, "app", 4).waits_for(PAUSED).text()

@@ -107,7 +107,7 @@ def test_bulk_confirmation_skips_a_rejected_upload(daemon, tmp_path):
     assert "has accepted the uploaded configuration" in daemon.cli("change", "show", "latest").stdout
     daemon.cli("change", "confirm", daemon.latest(), "--yes", "--follow", status=None)
     assert [runs(daemon, name)[-1]["status"] for name in ("app-a", "app-b")] == ["planned", "applied"]
-    assert codes(Run(daemon, runs(daemon, "app-a")[-1]["id"])) == ["upload-not-accepted", "auto-apply-paused"]
+    assert codes(Run(daemon, runs(daemon, "app-a")[-1]["id"])) == ["upload-not-accepted"]
 
 
 def test_a_fetched_run_without_a_slot_is_queued(daemon, scratch, tmp_path):

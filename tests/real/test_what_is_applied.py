@@ -188,3 +188,34 @@ def test_latest_is_not_applied_unseen_and_an_undo_is_undone_only_by_its_id(daemo
     assert undo in daemon.cli("change", "undo", "latest", status=1).stderr
     assert "itself an undo" in daemon.cli("run", "undo", "app", status=1).stderr
     daemon.cli("change", "undo", undo)
+
+
+def test_yes_does_not_confirm_a_reverted_plan_by_its_workspace(daemon, tmp_path):
+    def push(size):
+        commit = clone.push({"envs/app/main.tf": root(size)})
+        daemon.cli("vcs", "sync")
+        return run_of(daemon, "app", commit)
+
+    clone = local_repository(tmp_path)
+    clone.push(monorepo("app"))
+    watch(daemon, "app", clone.url, vcs="push = true\nsupersede = false")
+    daemon.start()
+    daemon.apply("app")
+    bad = push("bad").expect("Needs Confirmation")
+    push("small")
+    assert "has been replaced" in daemon.cli("run", "confirm", "app", "--yes", status=1).stderr
+    bad.expect("Needs Confirmation").confirm().ends("Applied")
+
+
+def test_latest_is_the_same_change_in_every_command(daemon):
+    for name in ("prod", "dev"):
+        daemon.workspace(name, {"main.tf": SIZED})
+    daemon.start()
+    daemon.cli("run", "start", "prod*")
+    production = nth_run(daemon, "prod", 1).expect("Needs Confirmation")
+    waiting = daemon.latest()
+    daemon.cli("run", "start", "dev*", "--auto-apply")
+    nth_run(daemon, "dev", 1).ends("Applied")
+
+    assert waiting in daemon.cli("change", "confirm", "latest", "--yes", status=1).stderr
+    production.expect("Needs Confirmation")

@@ -20,6 +20,16 @@ KEPT = Path(__file__).parent.parent / "kept"
 # What is stored about a run, among the members of its `signalbox` attribute.
 RESULTS = ("state", "refresh-used", "plan-counts", "has-failed-hook")
 LOCATION = ("state-kept-by", "state-location")
+PAUSED = "auto-apply-paused"
+# The codes of format 8's waiting plans, where the upgrade to pauses changes them.
+CODES_SINCE_PAUSES = {
+    "rejected": ["auto-apply-off", PAUSED],
+    "undecided": ["destroys-everything", PAUSED],
+    "doubting": ["was-withheld"],
+    # These had a confirmation, which a flag may have ended.
+    "approved": ["auto-apply-off", "needs-approval", PAUSED],
+    "frozen": ["auto-apply-off", PAUSED, "frozen"],
+}
 
 
 @pytest.fixture
@@ -62,16 +72,19 @@ def test_dump_is_whole_and_its_plans_continue(daemon, postgres, forge, backend, 
         assert has(document(daemon, path), recorded), path
     assert {path: log(daemon, path) for path in answers["logs"]} == answers["logs"]
     assert [works(daemon, answers["tokens"][holder]) for holder in ("ada", "sam")] == [True, False]
-    assert "paused (stopped by" in daemon.cli("workspace", "list").stdout
+    assert "paused by owner" in daemon.cli("workspace", "list").stdout
     runs = {part: Run(daemon, id) for part, id in answers["runs"].items()}
     if number >= 8:
         backend.states["external"] = json.loads((daemon.directory / "external.tfstate").read_text())
-        assert_records(daemon, answers)
+        assert_records(daemon, with_pauses(answers))
         continue_with_records(daemon, runs)
     runs["waiting"].confirm().ends("Applied")
     assert daemon.outputs("waiting")["size"] == "large"
     if number >= 5:
-        daemon.cli("run", "confirm", runs["approved"].id, "--yes", token="token-of-bob")
+        assert "an upgrade changed the rules of auto-apply" in runs["frozen"].text()
+        runs["frozen"].confirm()
+        for user in ("ada", "bob"):
+            daemon.cli("run", "confirm", runs["approved"].id, "--yes", token=f"token-of-{user}")
         runs["approved"].ends("Applied")
         assert runs["frozen"].show()["label"] == "Confirmed, frozen"
         # The end of the freeze would replace a plan that is more than a day old.
@@ -96,6 +109,17 @@ def stored_part(path, answer):
     return None
 
 
+def with_pauses(answers):
+    """Format 8's answers, with each flag as a reason."""
+    for answer in (answer for path, answer in answers["whole"].items() if path.endswith("/status")):
+        for flag in answer["flags"]:
+            flag.update(code=PAUSED, by="signalbox" if flag["code"] == "partial-change" else flag["by"])
+    for part, codes in CODES_SINCE_PAUSES.items():
+        own = answers["whole"][f"v2/runs/{answers['runs'][part]}"]["data"]["attributes"]["signalbox"]
+        own["wait-reasons"] = [{"code": code} for code in codes]
+    return answers
+
+
 def assert_records(daemon, answers):
     for path, recorded in answers["whole"].items():
         expected = stored_part(path, recorded)
@@ -109,11 +133,11 @@ def assert_records(daemon, answers):
 
 def continue_with_records(daemon, runs):
     assert "which workspace claimant also manages" in runs["claimed"].text()
-    assert "upstream-not-applied" in runs["doubting"].codes()
+    assert runs["doubting"].status() == "planned"
     assert "needs-approval" not in runs["endorsed"].codes()
     assert [review["user"] for review in runs["reviewed"].show()["origin"]["reviewers"]] == ["rex"]
     assert runs["unrefreshed"].confirm().ends("Applied").show()["refresh_used"] == "skipped"
     # The team's values are outputs, and the backend has the only copy of the state.
     for name in ("payments", "external"):
         daemon.run(name).ends("No Changes")
-    daemon.run("restored", "--auto-apply", "--replace", "terraform_data.server").waits_for("restored")
+    daemon.run("restored", "--auto-apply", "--replace", "terraform_data.server").waits_for(PAUSED)

@@ -253,7 +253,7 @@ def test_another_machine_adopts_the_database(remote, second, scratch):
     run = second.run("app", "--auto-apply", "--var=text=second")
     wait_for(
         "the plan to be held",
-        lambda: "this is the first plan since" in str(second.api(f"runs/{run.id}/run-events")),
+        lambda: "the database was adopted" in str(second.api(f"runs/{run.id}/run-events")),
     )
     run.confirm().expect("Applied")
 

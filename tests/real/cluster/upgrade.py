@@ -121,6 +121,36 @@ def test_confirmed_plan_waits_for_its_freeze_and_is_applied_once(daemon, scratch
     assert marker.read_text() == "created\n"
 
 
+def test_a_flag_opens_as_a_pause_and_nothing_is_applied(daemon, scratch, tmp_path):
+    use_old(daemon)
+    clone = local_repository(tmp_path)
+    clone.push({f"envs/{name}/main.tf": SIMPLE["main.tf"] for name in ("stopped", "hotfixed")})
+    for name in ("stopped", "hotfixed"):
+        watch(daemon, name, clone.url, PUSH, auto_apply=True)
+    start(daemon)
+    daemon.apply("stopped")
+    daemon.apply("hotfixed", "--var", "text=hotfix")
+    marker = scratch / "created"
+    daemon.cli("freeze", "start", "stopped", "--reason", "Incident 42")
+    bad = run_of(daemon, "stopped", push(daemon, clone, {"envs/stopped/bad.tf": resource(marker)}))
+    bad.waits_for("frozen").act("discard")
+    daemon.cli("freeze", "end")
+    waiting = run_of(daemon, "stopped", push(daemon, clone, {"envs/stopped/notes.tf": "# Unrelated"}))
+    waiting.waits_for("auto-apply-paused")
+
+    upgrade(daemon)
+    later = run_of(daemon, "hotfixed", push(daemon, clone, {"envs/hotfixed/notes.tf": "# Unrelated"}))
+    assert "owner applied a value of text" in later.waits_for("auto-apply-paused").text()
+    assert daemon.cli("workspace", "list").stdout.count("paused by owner") == 2
+    assert waiting.id in daemon.cli("workspace", "resume", "stopped").stdout
+    assert (waiting.status(), waiting.codes()) == ("planned", ["auto-apply-paused"])
+    assert not marker.exists()
+
+    for run in (waiting, later):
+        run.confirm().ends("Applied")
+    assert "paused" not in daemon.cli("workspace", "list").stdout
+
+
 def test_waiting_plan_that_used_the_schema_cache_is_applied(daemon, moto):
     use_old(daemon)
     daemon.terraformrc(filesystem_mirror(PACKED))

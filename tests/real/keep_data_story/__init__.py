@@ -1,10 +1,10 @@
 """The story that keep_data.py tells. Each workspace is named after the situation that it is left in."""
 
-from . import backends, everyday, failures, flags, teams
+from . import backends, everyday, failures, pauses, teams
 
 CHAPTERS = (
-    # A restore flags every workspace that exists.
-    flags.restore,
+    # A restore pauses every workspace that exists.
+    pauses.restore,
     everyday.begin,
     everyday.history,
     everyday.overrides,
@@ -17,11 +17,12 @@ CHAPTERS = (
     everyday.undo,
     everyday.repair,
     everyday.trouble,
-    flags.stops,
-    flags.other_code,
-    flags.destroys,
-    flags.states,
-    failures.doubt,
+    pauses.by_people,
+    pauses.unseen,
+    pauses.other_code,
+    pauses.destroy,
+    pauses.states,
+    failures.failed_push,
     failures.failed_steps,
     failures.refreshes,
     backends.http,

@@ -7,7 +7,7 @@ from harness.kept import document, log
 from harness.util import wait_for
 from harness.workflow import runs
 
-from .flags import FLAGGED
+from .pauses import PAUSED
 from .story import Story
 
 WORKSPACES = "v2/organizations/acme/workspaces?page[size]=100"
@@ -77,7 +77,7 @@ def record(story: Story) -> dict[str, Any]:
         "tokens": story.tokens,
         "documents": {path: facts(document(daemon, path)) for path in paths} | states,
         "logs": logs,
-        "flagged": FLAGGED,
+        "paused": PAUSED,
         "statuses": {head: story.repository.statuses(head) for head in story.proposals.values()},
         "whole": {path: document(daemon, path) for path in whole},
     }

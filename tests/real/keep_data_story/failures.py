@@ -1,7 +1,5 @@
 """Runs that fail in each step, plans that skip the refresh, and the open pull requests."""
 
-import json
-
 from harness.util import wait_for
 from harness.workflow import remote_state, run_of
 
@@ -14,20 +12,9 @@ def hook(when: str) -> str:
     return f'hook "lint" {{\nwhen = "{when}"\ncommand = "echo Not tidy; exit 3"\n}}\n'
 
 
-def doubt(story: Story) -> None:
-    """The failed push of `misplanned` holds what `doubting` plans later."""
-    story.declare("misplanned")
-    story.declare("doubting", depends_on=["misplanned"])
-    story.introduce(dict.fromkeys(("misplanned", "doubting"), root("small")))
-    story.apply("misplanned")
+def failed_push(story: Story) -> None:
+    story.add("misplanned")
     story.runs["misplanned"] = story.push("misplanned", root("small", MISTAKE)).ends("Plan Errored").id
-    held = story.daemon.run("doubting", "--auto-apply")
-    story.leave("doubting", held.waits_for("upstream-not-applied"))
-
-    baseline = json.loads(story.sql("SELECT baseline FROM workspaces WHERE name = 'misplanned'"))
-    [stored] = baseline["rollout"]["doubts"]["all"]
-    assert stored["run"] == story.runs["misplanned"]
-    assert stored["until"] is None
 
 
 def failed_steps(story: Story) -> None:
