@@ -71,10 +71,7 @@ impl World {
                     ..Remark::reply(pull.number, String::new())
                 });
                 // The apply may begin before the oracle reads the audit log.
-                shown
-                    .into_iter()
-                    .filter(|_| may_apply)
-                    .for_each(|run| self.oracle.accept_taints(outside, run));
+                shown.into_iter().filter(|_| may_apply).for_each(|run| self.oracle.accept_taints(run));
                 warned
                     .into_iter()
                     .filter(|_| may_apply)

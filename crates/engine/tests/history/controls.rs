@@ -188,7 +188,7 @@ impl World {
             self.oracle.trace.push(format!("  refused: {refusal}"));
             self.outside.lock().ledger.retract_confirmation(run, earlier);
         } else if shows_warning {
-            self.oracle.accept_taints(&self.outside.lock(), run);
+            self.oracle.accept_taints(run);
         }
         reply.ok()
     }

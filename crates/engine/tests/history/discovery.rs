@@ -69,17 +69,17 @@ impl World {
             .collect()
     }
 
-    /// Tells the ledger which applies of discovered workspaces needed no confirmation.
+    /// Tells the ledger that discovered workspaces have auto-apply.
     pub fn note_discovered_consent(&self) -> Verdict {
         let Outside { ledger, checkouts, repository, .. } = &mut *self.outside.lock();
-        let confirmed = ledger.runs.values().filter(|record| record.is_confirmed());
-        let established = BTreeSet::from_iter(confirmed.filter_map(|record| record.applied_in));
-        for (run, record) in ledger.runs.iter_mut() {
-            let Some(workspace) = record.applied_in.filter(|one| one.is_discovered()) else { continue };
+        let applied = ledger
+            .runs
+            .iter_mut()
+            .filter(|(_, record)| record.applied_in.is_some_and(Workspace::is_discovered));
+        for (run, record) in applied {
             let proposal = repository.get(checkouts[run].code.commit().unwrap()).proposal;
             require(proposal.is_none(), "unmerged code was applied")?;
-            // The first apply of a workspace needs a confirmation.
-            record.was_queued_with_auto_apply = established.contains(&workspace);
+            record.was_queued_with_auto_apply = true;
         }
         Ok(())
     }

@@ -12,6 +12,7 @@ mod discovery;
 mod generate;
 mod install;
 mod oracle;
+mod pauses;
 mod process;
 mod recovery;
 mod reviews;

@@ -81,6 +81,8 @@ pub enum Link {
 pub enum Feature {
     /// No block sets `confirm_first_plan`.
     FirstPlansWait,
+    /// Every workspace has `auto_apply_deletes = ["*"]`.
+    ListedDeletes,
     Supersede,
     Policies,
     DistrustBots,
@@ -332,6 +334,7 @@ impl Settings {
             (!block.backend_edited_at.is_empty())
                 .then(|| format!("backend_config = {{ retries = {} }}\n", block.backend_edited_at.len())),
             (!self.has(Feature::FirstPlansWait)).then(|| "confirm_first_plan = false\n".to_owned()),
+            Some(self.deletes_setting().to_owned()),
             block.on_agents.then(|| "agent_pool = \"pool\"\n".to_owned()),
             self.has(Feature::DriftChecks)
                 .then(|| format!("drift_detection {{ {} }}\n", cron(self.drift_checked_at))),
@@ -410,7 +413,12 @@ impl Settings {
         if self.has(Feature::Commands) { "apply = \"after_merge\"\n" } else { "" }
     }
 
+    fn deletes_setting(&self) -> &'static str {
+        if self.has(Feature::ListedDeletes) { "auto_apply_deletes = [\"*\"]\n" } else { "" }
+    }
+
     fn discover_block(&self) -> String {
+        let deletes = self.deletes_setting();
         let (pool, supersede) =
             (if self.agents > 0 { r#"agent_pool = "pool""# } else { "" }, self.has(Feature::Supersede));
         let pull_requests = match self.has(Feature::NoConnection) {
@@ -428,6 +436,7 @@ impl Settings {
               sensitive_environment = {{ CREDENTIALS = "{FULL_CREDENTIALS}" }}
               {ACCESS}
               {pool}
+              {deletes}
               source "git" {{ url = "https://forge.invalid/acme/infra.git" }}
               vcs {{
                 push      = true

@@ -36,11 +36,13 @@ pub enum Switch {
     Undo,
     /// Commands in comments, and edits of them.
     Comments,
+    /// Users pause and resume workspaces, and deploy with options.
+    Pauses,
 }
 
 impl Switch {
     /// Each switch, with the probability that it is on.
-    pub const ODDS: [(Self, f64); 22] = [
+    pub const ODDS: [(Self, f64); 23] = [
         (Self::Agents, 0.25),
         (Self::Pushes, 0.9),
         (Self::PullRequests, 0.7),
@@ -63,6 +65,7 @@ impl Switch {
         (Self::MachineFaults, 0.5),
         (Self::Undo, 0.3),
         (Self::Comments, 0.4),
+        (Self::Pauses, 0.6),
     ];
 
     /// Every pair that can act on the same run, each in ascending order.
@@ -74,7 +77,7 @@ impl Switch {
             matches!(
                 pair,
                 (AutoApplyReviewed | Order | Triggers | Schedules | Drift, Discovery)
-                    | (Discovery, Policies | Undo)
+                    | (Discovery, Policies | Undo | Pauses)
             )
         };
         all()
@@ -96,7 +99,7 @@ impl Action {
                 | Change::Clear(_)
                 | Change::Remove(..),
             ) => Switch::Pushes,
-            Git(Change::Open(..) | Change::OpenLayout(..)) => Switch::PullRequests,
+            Git(Change::Open(..) | Change::OpenLayout(..) | Change::OpenRemoval(..)) => Switch::PullRequests,
             Schedule(..) | ScheduleAll(_) => Switch::Schedules,
             Drift(_) | User(_, Operation::CheckDrift) => Switch::Drift,
             Control(
@@ -108,6 +111,7 @@ impl Action {
             Configure(..) | Config(..) | RotateSecret | EditPolicy => Switch::ConfigEdits,
             Fail(..) | Slow(..) | ProviderError => Switch::CommandFaults,
             UndoChange(_) | User(_, Operation::Undo | Operation::UndoAs(_)) => Switch::Undo,
+            User(_, Operation::PauseAs(_) | Operation::ResumeAs(_) | Operation::Deploy(..)) => Switch::Pauses,
             Comment(_) => Switch::Comments,
             Forge(_) => Switch::ForgeFaults,
             Stop(_) | Restart(_) | CrashAfter(..) => Switch::Crashes,

@@ -29,7 +29,10 @@ impl World {
     fn check_step(&mut self) -> Verdict {
         require(!self.outside.has_panicked(), "the simulation panicked")?;
         let journal = if self.is_up() {
-            self.read_commands().and_then(|()| self.read_journal()).and_then(|()| self.check_slots())
+            self.read_commands()
+                .and_then(|()| self.read_journal())
+                .and_then(|()| self.read_pauses())
+                .and_then(|()| self.check_slots())
         } else {
             Ok(())
         };
@@ -148,10 +151,11 @@ impl World {
         let states = self.ids.keys().filter(|_| has_pull_requests);
         let states = states.filter_map(|one| Some((*one, self.states(*one, 1).pop()?))).collect();
         for workspace in self.ids.keys() {
-            let shows_cause = !self.flags(self.ids[workspace]).is_empty()
+            let shows_cause = !self.pause_of(self.ids[workspace]).is_empty()
                 || self.read_workspace(*workspace).hold_reason().is_some();
             self.oracle.check_branch(&self.outside.lock(), *workspace, shows_cause)?;
-            if self.is_up_to_date(*workspace) && !self.has(Feature::LocalBackend) {
+            let is_on_trust = self.oracle.pauses.taken_on_trust.contains(workspace);
+            if self.is_up_to_date(*workspace) && !is_on_trust && !self.has(Feature::LocalBackend) {
                 let state = self.states(*workspace, 1).pop().unwrap_or_default();
                 branches::check_up_to_date(&self.outside.lock(), *workspace, &state)?;
             }

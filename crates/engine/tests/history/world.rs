@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use config::Config;
 use engine::Engine;
 use lifecycle::State;
-use lifecycle::flag::{Concern, Flag};
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
 use lifecycle::readiness::Readiness;
 use runner::MachineSettings;
@@ -17,6 +16,7 @@ use tempfile::TempDir;
 use crate::oracle::facts::Oracle;
 use crate::oracle::ledger::Ledger;
 use crate::oracle::revisions::Revisions;
+use crate::pauses::warns_of_state;
 use crate::process::{Process, advance_now, are_idle, lock_tests, now, wait_for_other_threads};
 use crate::settings::{Feature, POOL_TOKEN, Settings, Setup, Source, Workspace};
 use crate::simulation::forge::Forge;
@@ -279,13 +279,9 @@ impl World {
     pub fn was_warned(&self, run: &Run) -> bool {
         run.basis().is_some_and(|basis| basis.hazard.is_some())
             || self
-                .flags(run.workspace)
+                .pause_of(run.workspace)
                 .iter()
-                .any(|flag| flag.kind.concern() == Concern::State && flag.run != Some(run.id))
-    }
-
-    pub fn flags(&self, workspace: WorkspaceId) -> Vec<Flag> {
-        self.call_engine(async |engine| engine.store().flags_of(workspace).await.unwrap())
+                .any(|reason| warns_of_state(reason) && reason.run != Some(run.id))
     }
 
     /// Whether the page of an unfinished run has any warning.

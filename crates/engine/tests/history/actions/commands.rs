@@ -48,7 +48,7 @@ impl World {
             if self.call_engine(async |engine| engine.discard_in_change(OWNER, id, None).await).is_ok() {
                 self.oracle.refuse(&self.outside.lock(), id);
             } else if !self.oracle.seen(id).state.is_final() {
-                self.oracle.taint_stopped(&self.outside.lock(), id);
+                self.oracle.taint_stopped(&self.outside.lock(), id, Person::Owner);
             }
         }
         self.oracle.count("discarded changes");

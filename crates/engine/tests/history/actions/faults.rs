@@ -125,9 +125,16 @@ impl World {
         let locked = Process::new().run(Box::pin(async {
             let store = Store::open(self.hosts[DAEMON].machine.data_dir()).await.unwrap();
             let mut changes = store.changes();
+            // Every workspace is paused before one is locked.
+            let pauses = store.workspaces().await.unwrap().len();
+            let first_lock = async {
+                for _ in 0..=pauses {
+                    while !matches!(changes.recv().await, Ok(Change::Workspace { .. })) {}
+                }
+            };
             tokio::select! {
                 biased;
-                () = async { while !matches!(changes.recv().await, Ok(Change::Workspace { .. })) {} } => {}
+                () = first_lock => {}
                 ended = engine::cancel_unfinished_runs(&store, Recovery::Adoption, now()) => drop(ended.unwrap()),
             }
             let mut locked = Vec::new();

@@ -52,6 +52,8 @@ pub enum Change {
     DeleteHighestTag,
     /// Opens a pull request the given number of commits behind `main`.
     Open(Author, u8, Edits),
+    /// A member opens a pull request that deletes one file.
+    OpenRemoval(Workspace, File),
     PushLayout(Layout),
     OpenLayout(Author, Layout),
     Update(usize, Edits),
@@ -105,7 +107,15 @@ impl Change {
                 "tag deletions"
             }
             // Pull requests from before the first listing are deliberately not planned.
-            Self::Open(..) | Self::OpenLayout(..) if !forge.was_listed => return None,
+            Self::Open(..) | Self::OpenLayout(..) | Self::OpenRemoval(..) if !forge.was_listed => {
+                return None;
+            }
+            Self::OpenRemoval(workspace, file) => {
+                let mut files = repository.get(repository.main).files.clone();
+                files.remove(&(workspace, file))?;
+                add(pulls, Author::Member, repository.propose(repository.main, files));
+                "pull requests of members"
+            }
             Self::PushLayout(layout) => {
                 repository.push(layout.apply(repository)?, None);
                 "pushes of layouts"

@@ -37,10 +37,22 @@ pub enum Edit {
     Conflict,
 }
 
+/// The options of a user's run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Options {
+    Plain,
+    /// A variable gives the resource of the file `A` a value that only this user sets.
+    Variables,
+    /// Targets, which name every resource.
+    Targets,
+}
+
 /// A request to the daemon about one workspace.
 #[derive(Debug, Clone, Copy)]
 pub enum Operation {
     Queue(Kind),
+    /// Queues a run that is confirmed in advance, as a pipeline does.
+    Deploy(Person, Options),
     /// Queues a run that is applied even without changes, so that its hook runs.
     RepeatHook,
     Confirm,
@@ -49,6 +61,7 @@ pub enum Operation {
     PlanAgain,
     /// Cancels the newest run in the queue that allows it.
     Cancel,
+    CancelAs(Person),
     /// Cancels, force-cancels, and waits for a lease to expire.
     ForceCancel,
     ForceExecute,
@@ -77,12 +90,15 @@ pub enum Operation {
     Forget,
     /// Undoes the last apply of this workspace alone.
     Undo,
-    /// The same for another user, who joins the undo that is already queued, if any.
     UndoAs(Person),
     DiscardAs(Person),
     /// Queues a destroy with targets, which name every resource.
     DestroyTargets,
     CheckDrift,
+    /// `signalbox workspace pause`.
+    PauseAs(Person),
+    /// `signalbox workspace resume`.
+    ResumeAs(Person),
 }
 
 #[derive(Debug, Clone, Copy)]

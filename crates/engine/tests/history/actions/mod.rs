@@ -10,5 +10,5 @@ mod remedies;
 mod users;
 
 pub use git::{Change, Edits, Layout};
-pub use kinds::{Action, Edit, Operation, Target};
+pub use kinds::{Action, Edit, Operation, Options, Target};
 pub use users::run_request;

@@ -53,7 +53,11 @@ impl World {
             let acting = action.switch().filter(|switch| {
                 matches!(
                     switch,
-                    Switch::ConfigEdits | Switch::Crashes | Switch::MachineFaults | Switch::Comments
+                    Switch::ConfigEdits
+                        | Switch::Crashes
+                        | Switch::MachineFaults
+                        | Switch::Comments
+                        | Switch::Pauses
                 )
             });
             self.oracle.expose_runs(&self.outside.lock(), acting, now());
@@ -70,7 +74,8 @@ impl World {
                 }
                 if matches!(
                     action,
-                    Action::Git(_) | Action::User(_, Operation::Queue(_) | Operation::Confirm)
+                    Action::Git(_)
+                        | Action::User(_, Operation::Queue(_) | Operation::Deploy(..) | Operation::Confirm)
                 ) {
                     self.repeat_lost_offers();
                 }

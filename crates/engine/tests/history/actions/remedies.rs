@@ -106,7 +106,7 @@ impl World {
         let part = |undone: RunId| {
             let workspace = self.ids[&self.oracle.run(undone).workspace];
             let stops = stops.iter().filter(|run| run.workspace == workspace).map(|run| run.id).collect();
-            UndoPart { undoes: Some(undone), joins: None, stops }
+            UndoPart { undoes: Some(undone), stops }
         };
         let parts = Vec::from_iter(self.in_order(of_git, change, true).into_iter().map(part));
         let stopped = Vec::from_iter(parts.iter().flat_map(|part| part.stops.clone()));
@@ -134,12 +134,7 @@ impl World {
         let is_applied =
             |run: &&RunFacts| run.is_full() && run.commit.is_some() && run.state == State::Applied;
         let undone = self.oracle.runs_of(workspace).rfind(is_applied)?.id;
-        let is_of_another = |run: &&SeenRun| run.undoes == Some(undone) && run.creator != Some(person);
-        let joins = self.oracle.unfinished().find(is_of_another).map(|run| run.id);
-        self.undo(
-            person,
-            vec![UndoPart { undoes: joins.is_none().then_some(undone), joins, stops: Vec::new() }],
-        )
+        self.undo(person, vec![UndoPart { undoes: Some(undone), stops: Vec::new() }])
     }
 
     pub fn forget(&mut self, workspace: Workspace) -> Option<()> {

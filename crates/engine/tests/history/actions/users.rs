@@ -6,10 +6,10 @@ use authz::Principal;
 use engine::{Engine, Refusal, RunAction, RunRequest, StatePush};
 use lifecycle::id::{OrganizationId, RunId};
 use lifecycle::obstacle::Obstacle;
-use lifecycle::{PlanOptions, State};
+use lifecycle::{PlanOptions, RunVariable, State};
 use store::{PageRequest, RunOptions, StateVersion};
 
-use super::kinds::Operation;
+use super::kinds::{Operation, Options};
 use crate::OWNER;
 use crate::oracle::facts::{Origin, Request, RunFacts};
 use crate::oracle::ledger::Ledger;
@@ -22,6 +22,9 @@ use crate::simulation::repository::File;
 use crate::simulation::state;
 use crate::world::{PAUSE, World};
 
+/// More than any file's content, and less than drift adds.
+const FIRST_HOTFIX: usize = 500;
+
 impl World {
     /// Returns `None` if the operation does not apply, or has changed nothing.
     pub fn operate(&mut self, workspace: Workspace, operation: Operation) -> Option<()> {
@@ -31,6 +34,9 @@ impl World {
         };
         match operation {
             Operation::Queue(kind) => self.queue(workspace, Request { kind, ..Request::default() })?,
+            Operation::Deploy(person, options) => self.deploy(person, workspace, options)?,
+            Operation::PauseAs(person) => self.pause(person, workspace)?,
+            Operation::ResumeAs(person) => self.resume(person, workspace)?,
             Operation::RepeatHook => {
                 self.queue(workspace, Request { allows_empty_apply: true, ..Request::default() })?
             }
@@ -41,8 +47,9 @@ impl World {
             Operation::DestroyTargets => self
                 .queue(workspace, Request { kind: Kind::Destroy, has_targets: true, ..Request::default() })?,
             Operation::PlanAgain => self.plan_again(workspace)?,
-            Operation::Cancel => {
-                self.act(workspace, RunAction::Cancel, |run| self.oracle.run(run.id).is_queued())?;
+            Operation::Cancel => self.operate(workspace, Operation::CancelAs(Person::Owner))?,
+            Operation::CancelAs(person) => {
+                self.act_as(person, workspace, RunAction::Cancel, |run| self.oracle.run(run.id).is_queued())?;
             }
             Operation::ForceCancel => self.force_cancel(workspace, |run| run.state.execution().is_some())?,
             Operation::ForceExecute => {
@@ -74,7 +81,6 @@ impl World {
                     .id;
                 self.call_engine(async |engine| lift(engine, run, Obstacle::Order).await).ok()?;
                 self.oracle.released.insert(run);
-                self.oracle.accept_taints(&self.outside.lock(), run);
                 self.oracle.count("releases");
             }
             Operation::Retry(skip) => {
@@ -145,6 +151,16 @@ impl World {
         self.queue_as(Person::Owner, workspace, asked)
     }
 
+    fn deploy(&mut self, person: Person, workspace: Workspace, options: Options) -> Option<()> {
+        let asked = Request {
+            kind: Kind::ConfirmedInAdvance,
+            has_targets: options == Options::Targets,
+            hotfix: (options == Options::Variables).then_some(FIRST_HOTFIX + person as usize),
+            ..Request::default()
+        };
+        self.queue_as(person, workspace, asked)
+    }
+
     pub fn queue_as(&mut self, person: Person, workspace: Workspace, asked: Request) -> Option<()> {
         let mut request = run_request(asked);
         if let Some(original) = asked.retries {
@@ -161,15 +177,26 @@ impl World {
         Some(())
     }
 
-    /// Acts on the newest run that matches and allows it.
     fn act(
         &self,
         workspace: Workspace,
         action: RunAction,
         matches: impl Fn(&SeenRun) -> bool,
     ) -> Option<RunId> {
+        self.act_as(Person::Owner, workspace, action, matches)
+    }
+
+    /// Acts on the newest run that matches and allows it.
+    fn act_as(
+        &self,
+        person: Person,
+        workspace: Workspace,
+        action: RunAction,
+        matches: impl Fn(&SeenRun) -> bool,
+    ) -> Option<RunId> {
+        let user = Principal::User(person.name());
         let mut runs = self.oracle.seen_in(workspace).rev().filter(|run| matches(run)).map(|run| run.id);
-        runs.find(|run| self.call_engine(async |engine| engine.act(OWNER, *run, action, None).await.is_ok()))
+        runs.find(|run| self.call_engine(async |engine| engine.act(user, *run, action, None).await.is_ok()))
     }
 
     pub fn force_cancel(&mut self, workspace: Workspace, matches: impl Fn(&SeenRun) -> bool) -> Option<()> {
@@ -320,8 +347,10 @@ impl World {
 pub fn run_request(asked: Request) -> RunRequest {
     let target_addrs = Vec::from_iter(asked.has_targets.then(|| "module.all".to_owned()));
     let plan = PlanOptions { target_addrs, ..PlanOptions::default() };
+    let variable = |value: usize| RunVariable { key: "size".to_owned(), value: value.to_string() };
+    let variables = Vec::from_iter(asked.hotfix.map(variable));
     RunRequest {
-        options: RunOptions { change: asked.command, plan, ..RunOptions::default() },
+        options: RunOptions { change: asked.command, plan, variables, ..RunOptions::default() },
         auto_apply: (asked.kind == Kind::ConfirmedInAdvance || asked.confirms_destroy).then_some(true),
         destroy: asked.kind == Kind::Destroy,
         save_plan: asked.kind == Kind::Saved,

@@ -5,6 +5,7 @@ mod comments;
 mod controls;
 mod dice;
 mod layouts;
+mod pauses;
 mod reviews;
 mod rollouts;
 mod rounds;
@@ -54,6 +55,7 @@ pub fn history(seed: u64, number: u64, required: &[Switch]) -> History {
             12 * usize::from(workspaces.contains(&Net)) * is_on(Switch::Rules) * is_on(Switch::PullRequests),
             Round::Reviews,
         ),
+        (8 * usize::from(workspaces.contains(&Net)) * is_on(Switch::Pauses), Round::Pause),
         (12 * is_on(Switch::Discovery), Round::Layout),
         (
             3 * usize::from(workspaces.contains(&Net)) * (is_on(Switch::Rules) + is_on(Switch::Freezes)),
@@ -66,6 +68,7 @@ pub fn history(seed: u64, number: u64, required: &[Switch]) -> History {
     }
     rounds.add_comments();
     rounds.add_controls();
+    rounds.add_resumes();
     let Rounds { on, mut actions, .. } = rounds;
     actions.retain(|action| action.switch().is_none_or(|switch| on.contains(&switch)));
     History { setup, actions }
@@ -106,6 +109,7 @@ impl Rounds {
             (0.4, Feature::DistrustBots),
             (0.03, Feature::NoConnection),
             (0.2, Feature::FirstPlansWait),
+            (0.4, Feature::ListedDeletes),
         ];
         features.extend(details.into_iter().filter(|(odds, _)| self.dice.chance(*odds)).map(|(_, one)| one));
         let workspaces: &[Workspace] = self.workspaces;

@@ -128,7 +128,7 @@ impl Rounds {
         self.one_of(0.4, &[confirmed, User(downstream, RUN), User(downstream, Queue(Kind::Destroy))]);
     }
 
-    fn confirm_each(&mut self, probability: f64, is_reversed: bool) {
+    pub(super) fn confirm_each(&mut self, probability: f64, is_reversed: bool) {
         let mut order = self.workspaces.to_vec();
         if is_reversed {
             order.reverse();

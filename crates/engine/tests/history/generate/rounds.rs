@@ -54,6 +54,8 @@ pub enum Round {
     Approval,
     /// A pull request whose reviews may count as approvals.
     Reviews,
+    /// Something pauses a workspace, further runs arrive, and someone may end the pause.
+    Pause,
     /// Unfinished runs, on which several features and faults act in a row.
     Overlap,
 }
@@ -78,6 +80,7 @@ impl Rounds {
             Round::Layout => self.layout_round(),
             Round::Approval => self.approval_round(workspace),
             Round::Reviews => self.review_round(),
+            Round::Pause => self.pause_round(),
             Round::Overlap => self.overlap_round(workspace),
         }
     }

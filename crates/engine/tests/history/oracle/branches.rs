@@ -27,7 +27,7 @@ pub fn check_up_to_date(outside: &Outside, workspace: Workspace, state: &state::
 }
 
 impl Oracle {
-    /// `shows_cause` is whether the workspace is flagged or held.
+    /// `shows_cause` is whether the workspace is paused or held.
     pub fn check_branch(&self, outside: &Outside, workspace: Workspace, shows_cause: bool) -> Verdict {
         let revisions = &outside.revisions;
         let current = revisions.current(workspace).filter(|index| revisions.all[*index].starts_run);

@@ -1,11 +1,11 @@
 //! Decides whether a run may start, execute its code, and be applied unattended.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jiff::Timestamp;
 
 use super::facts::{Oracle, Origin, RunFacts, Verdict, require};
+use super::unseen::was_reviewed;
 use crate::settings::{Feature, Kind, Workspace};
 use crate::simulation::forge::Author;
 use crate::simulation::outside::Outside;
@@ -29,28 +29,10 @@ impl Oracle {
         if !outside.ledger.runs[&run.id].is_confirmed() && self.has_new_source(run) {
             return Err(format!("{} was applied unattended, although the source has changed", run.id));
         }
-        if !outside.ledger.runs[&run.id].is_confirmed()
-            && let Some(failed) = self.upstream_failure(outside, run, at)
-        {
-            return Err(format!(
-                "{} was applied unattended, although its code did not succeed in {failed}",
-                run.id
-            ));
-        }
         if outside.ledger.runs[&run.id].is_confirmed() || self.confirmed_in_advance.contains(&run.id) {
             self.count("applies with a confirmation");
             return Ok(());
         }
-        let is_first = !self.seen_in(run.workspace).any(|other| {
-            other.has_succeeded()
-                || outside
-                    .ledger
-                    .runs
-                    .get(&other.id)
-                    .is_some_and(|one| one.applied_in.is_some() && other.id != run.id)
-        });
-        let must_wait = outside.settings.has(Feature::FirstPlansWait) && self.seen(run.id).creator.is_none();
-        require(!(is_first && must_wait), "a first plan was applied unattended")?;
         let needs_review = outside.settings.needs_review(run.workspace);
         self.count(if needs_review { "applies by auto_apply_reviewed" } else { "applies by auto_apply" });
         self.objection(outside, run, at)
@@ -73,17 +55,12 @@ impl Oracle {
         if run.kind == Kind::Destroy {
             return Some("withheld: destroy");
         }
-        if self.would_undo_teardown(run) {
-            return Some("withheld: triggered during a teardown");
-        }
         let Some(index) = run.revision else { return needs_review.then_some("withheld: not reviewed") };
         let (revision, accepted) = (&revisions.all[index], self.accepted.get(&run.workspace).copied());
         let is_accepted = self.maybe_accepted.contains(&index)
             || accepted
                 .is_some_and(|accepted| revisions.all[accepted].commits.contains(&revision.commits[0]));
         let is_outdated = run.is_outdated(outside, at);
-        let is_indirect = matches!(run.origin, Origin::Trigger | Origin::Schedule) && !run.is_of_push;
-        let destroys = || outside.plans[&run.id].changes().values().any(Option::is_none);
         let objections = [
             (!is_accepted && (revision.is_rollback || accepted > Some(index)), "withheld: rollback"),
             (is_outdated && run.origin == Origin::Retry, "withheld: outdated retry"),
@@ -92,38 +69,11 @@ impl Oracle {
                 "withheld: superseded",
             ),
             (
-                needs_review && revision.starts_run && !is_accepted && !self.was_reviewed(outside, run),
+                needs_review && revision.starts_run && !is_accepted && !was_reviewed(outside, run.id),
                 "withheld: not reviewed",
-            ),
-            (
-                needs_review && is_indirect && destroys() && !self.was_reviewed(outside, run),
-                "withheld: unreviewed destruction",
             ),
         ];
         objections.into_iter().find_map(|(applies, why)| applies.then_some(why))
-    }
-
-    /// Whether each change was in a plan of a pull request's last head before its merge.
-    fn was_reviewed(&self, outside: &Outside, run: &RunFacts) -> bool {
-        let history = outside.repository.history(run.commit.unwrap());
-        let mut reviewed = BTreeSet::new();
-        for pull in &outside.forge.pull_requests {
-            let Some((_, merged_at)) = pull.merged.filter(|(commit, _)| history.contains(commit)) else {
-                continue;
-            };
-            let has_final_code =
-                |head: &&Commit| !outside.repository.affects(run.workspace, **head, pull.head());
-            let heads = pull.heads.iter().filter(has_final_code);
-            let plans = heads
-                .flat_map(|head| self.plans_of(outside, run.workspace, *head))
-                .filter_map(|run| outside.plans.get(&run.id));
-            reviewed.extend(
-                plans
-                    .filter(|plan| !plan.has_failed() && plan.ended_at <= merged_at)
-                    .flat_map(|plan| plan.changes()),
-            );
-        }
-        outside.plans[&run.id].changes().into_iter().all(|change| reviewed.contains(&change))
     }
 
     pub fn may_plan(&self, outside: &Outside, workspace: Workspace, head: Commit) -> bool {

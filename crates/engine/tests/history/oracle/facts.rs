@@ -8,7 +8,6 @@ use lifecycle::id::{ChangeId, RunId};
 
 use super::seen::SeenRun;
 use crate::settings::{Kind, Source, Workspace};
-use crate::simulation::outside::Outside;
 use crate::simulation::repository::Commit;
 
 /// How often each situation occurred.
@@ -30,6 +29,8 @@ pub struct Request {
     /// Whether a destroy is confirmed in advance.
     pub confirms_destroy: bool,
     pub has_targets: bool,
+    /// The value of the run's own variable.
+    pub hotfix: Option<usize>,
     pub allows_empty_apply: bool,
 }
 
@@ -64,7 +65,6 @@ pub struct RunFacts {
     pub is_undo: bool,
     /// The undo in whose order it is applied. One that a trigger has queued waits for no other.
     pub undo: Option<ChangeId>,
-    pub triggered_by: Option<RunId>,
     /// The source, when the run was queued.
     pub source: Source,
     /// Whether the workspace had been renamed by then.
@@ -131,8 +131,6 @@ pub struct Oracle {
     pub approved: BTreeSet<(Workspace, Commit)>,
     /// Workspaces in which no run has left the queue since a parent's apply triggered them.
     pub triggered: BTreeSet<Workspace>,
-    /// Runs that a user rejected, or whose plan, apply or hook failed.
-    pub unsuccessful: BTreeSet<RunId>,
     /// Each workspace's applies whose hook has failed since one last passed.
     pub failed_hooks: BTreeMap<Workspace, Vec<RunId>>,
     /// Runs that got as far as their apply, although outputs that they read had changed.
@@ -153,8 +151,9 @@ pub struct Oracle {
     pub checked: BTreeMap<RunId, RunId>,
     /// When users last requested drift checks.
     pub check_requests: BTreeMap<Workspace, Timestamp>,
-    /// The edits that no person has accepted since they were stopped, undone or warned of.
+    /// The edits that no person has accepted since they were stopped or taken back.
     pub taints: Vec<super::taint::Taint>,
+    pub pauses: super::pauses::Pauses,
     pub fairness: super::fairness::Fairness,
     pub journal_position: i64,
     pub trace: Vec<String>,
@@ -172,15 +171,5 @@ impl Oracle {
 
     pub fn runs_of(&self, workspace: Workspace) -> impl DoubleEndedIterator<Item = &RunFacts> {
         self.runs.iter().filter(move |run| run.workspace == workspace)
-    }
-
-    pub fn plans_of(
-        &self,
-        outside: &Outside,
-        workspace: Workspace,
-        head: Commit,
-    ) -> impl Iterator<Item = &RunFacts> {
-        let is_of_head = move |commit| outside.repository.get(commit).proposal == Some(head);
-        self.runs_of(workspace).filter(move |run| run.commit.is_some_and(is_of_head))
     }
 }

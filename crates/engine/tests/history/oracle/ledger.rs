@@ -89,7 +89,8 @@ impl RunRecord {
 /// A user accepted that these applies may have left objects other than the known ones.
 #[derive(Debug)]
 struct WriteOff {
-    by: RunId,
+    /// The plan, or `None` for a resume.
+    by: Option<RunId>,
     workspace: Workspace,
     applies: BTreeSet<RunId>,
     known: BTreeSet<String>,
@@ -165,18 +166,25 @@ impl Ledger {
         let applied = self.runs.iter().filter(|(id, record)| **id != by && record.applied_in.is_some());
         let applies = applied.map(|(id, _)| *id).collect();
         let (workspace, known) = (self.planned_in[&by], self.run(by).known.clone());
-        self.write_offs.push(WriteOff { by, workspace, applies, known });
+        self.write_offs.push(WriteOff { by: Some(by), workspace, applies, known });
+    }
+
+    /// A user has ended a pause that warned of the workspace's state.
+    pub fn write_off_on_resume(&mut self, workspace: Workspace, known: BTreeSet<String>) {
+        let applied = self.runs.iter().filter(|(_, record)| record.applied_in.is_some());
+        let applies = applied.map(|(id, _)| *id).collect();
+        self.write_offs.push(WriteOff { by: None, workspace, applies, known });
     }
 
     /// Restores a run's earlier confirmations, because the daemon has refused another.
     pub fn retract_confirmation(&mut self, run: RunId, earlier: Vec<Confirmation>) {
-        self.write_offs.retain(|entry| entry.by != run || !earlier.is_empty());
+        self.write_offs.retain(|entry| entry.by != Some(run) || !earlier.is_empty());
         self.run(run).confirmations = earlier;
     }
 
     pub fn carry_confirmations(&mut self, from: RunId, to: RunId) {
         self.run(to).confirmations = self.runs[&from].confirmations.clone();
-        if self.write_offs.iter().any(|entry| entry.by == from) {
+        if self.write_offs.iter().any(|entry| entry.by == Some(from)) {
             self.write_off_unknown_objects(to);
         }
     }
@@ -185,7 +193,7 @@ impl Ledger {
         let object = &self.objects[id];
         self.write_offs.iter().any(|entry| {
             entry.workspace == object.workspace
-                && self.runs[&entry.by].kind != Kind::PlanOnly
+                && entry.by.is_none_or(|by| self.runs[&by].kind != Kind::PlanOnly)
                 && entry.applies.contains(&object.run)
                 && !entry.known.contains(id)
         })

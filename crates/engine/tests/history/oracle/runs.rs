@@ -76,7 +76,6 @@ impl Oracle {
             batch,
             is_undo: undone.is_some(),
             undo: run.options.change.filter(|_| undone.is_some() && run.options.triggered_by.is_none()),
-            triggered_by: run.options.triggered_by.map(|by| by.run),
             source: block.source,
             is_renamed: block.is_renamed,
             commit,
@@ -141,13 +140,6 @@ impl Oracle {
         }
         let is_rejected =
             matches!(entry.by, Actor::User(_)) && (state.is_final() || state.execution().is_some());
-        let has_failed = matches!(state, State::PlanErrored(_) | State::ApplyErrored)
-            || state == State::Applied && outside.ledger.runs[&id].has_failed_hook;
-        self.unsuccessful.extend((is_rejected && !run.has_succeeded() || has_failed).then_some(id));
-        // A cancel can come too late to stop an apply.
-        if state == State::Applied && !has_failed {
-            self.unsuccessful.remove(&id);
-        }
         if is_rejected {
             self.count("rejections");
         }
@@ -178,9 +170,7 @@ impl Oracle {
                 self.count("runs that waited for another workspace")
             }
             State::NeedsConfirmation | State::PolicyChecked => {
-                if self.upstream_failure(outside, &run, entry.at).is_some() {
-                    self.count("withheld: unsuccessful upstream");
-                } else if let Some(objection) = self.objection(outside, &run, entry.at) {
+                if let Some(objection) = self.objection(outside, &run, entry.at) {
                     self.count(objection);
                 } else if self.has_new_source(&run) {
                     self.count("withheld: changed source");

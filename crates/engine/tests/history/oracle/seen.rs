@@ -41,6 +41,8 @@ pub struct SeenRun {
     pub is_refused: bool,
     pub is_plan_only: bool,
     pub is_repair: bool,
+    /// Whether it has targets or variables.
+    pub has_options: bool,
     /// The run that it takes back.
     pub undoes: Option<RunId>,
     /// The features that have acted on it.
@@ -51,6 +53,15 @@ impl SeenRun {
     /// Whether its code has succeeded.
     pub const fn has_succeeded(&self) -> bool {
         matches!(self.state, State::Applied | State::NoChanges) && !self.is_repair
+    }
+
+    /// Whether it would apply the code that it was queued for, as opposed to earlier code or none.
+    pub const fn applies_its_code(&self) -> bool {
+        self.undoes.is_none() && !(self.is_plan_only || self.is_destroy || self.is_repair)
+    }
+
+    pub const fn is_plain(&self) -> bool {
+        self.applies_its_code() && !self.has_options
     }
 
     pub fn is_queued_undo(&self) -> bool {
@@ -135,6 +146,7 @@ impl Oracle {
             is_refused: false,
             is_plan_only: facts.plan_only,
             is_repair: run.options.state_edit.is_some(),
+            has_options: !(run.options.plan.target_addrs.is_empty() && run.options.variable_names.is_empty()),
             undoes: run.options.undoes.as_ref().map(|undone| undone.run),
             switches: switches.into_iter().filter_map(|(switch, acts)| acts.then_some(switch)).collect(),
         });
@@ -155,9 +167,9 @@ impl Oracle {
             && entry.from.is_some()
             && (entry.to.is_final() || entry.to.execution().is_some());
         let is_displaced = entry.why.as_ref().is_some_and(|why| why.ends_with(" goes first"));
-        let is_refusal =
-            stops && !(run.is_stopped || is_displaced || run.is_plan_only || run.is_destroy || run.is_repair);
-        run.is_refused |= is_refusal && run.undoes.is_none();
+        let is_refusal = stops && !(run.is_stopped || is_displaced) && run.applies_its_code();
+        let stopper = Person::ALL.into_iter().find(|one| is_refusal && entry.by.user() == Some(one.name()));
+        run.is_refused |= is_refusal;
         run.is_stopped |= stops;
         if run.workspace.is_discovered() && entry.to.execution().is_none() {
             let (SeenRun { id, workspace, cause, pinned, .. }, why) =
@@ -165,15 +177,20 @@ impl Oracle {
             self.trace.push(format!("  {id} {workspace:?} {cause:?} {pinned:?}: {:?} {why}", entry.to));
         }
         run.switches.extend(conditions(outside, run, entry.at));
-        self.track_taints(outside, entry, is_refusal);
+        let run = run.clone();
+        self.track_taints(outside, entry, stopper);
+        if run.has_succeeded() && entry.from != Some(entry.to) {
+            self.pauses.settle(outside, &run);
+        }
         if entry.from == Some(State::Applying(Work::Queued)) && entry.to.execution().is_some() {
-            self.check_taints(outside, entry.run)?;
-            self.check_refusals(outside, self.seen(entry.run))?;
-            super::settings::check(outside, self.seen(entry.run), entry.at)?;
-            if Person::ALL.into_iter().any(|one| outside.is_approved_by_review(self.seen(entry.run), one)) {
+            self.check_taints(outside, &run)?;
+            self.check_unseen(outside, &run)?;
+            self.pauses.check_launch(outside, &run)?;
+            super::settings::check(outside, &run, entry.at)?;
+            if Person::ALL.into_iter().any(|one| outside.is_approved_by_review(&run, one)) {
                 self.count("applies of plans that a review has approved");
             }
-            return self.check_launch(outside, self.seen(entry.run), entry.at);
+            return self.check_launch(outside, &run, entry.at);
         }
         Ok(())
     }

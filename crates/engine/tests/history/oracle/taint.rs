@@ -1,187 +1,153 @@
-//! An edit that a user stopped or undid, or that a plan warned of, is applied only after a person has confirmed a warning.
-//!
-//! Every edit writes a number that no other does, so the check follows it through later commits, triggers and workspaces.
+//! What a user has stopped or taken back is not applied, and no one else reverts a user's hotfix or destroy, until a person has
+//! confirmed a warning or resumed the workspace. This reads nothing of the daemon's pauses.
 
 use std::collections::BTreeSet;
 
-use lifecycle::State;
 use lifecycle::id::RunId;
+use lifecycle::{RunCause, State};
 use store::JournalEntry;
 
-use super::facts::{Oracle, Verdict};
+use super::edits::{self, Edit};
+use super::facts::{Oracle, Origin, Verdict};
 use super::seen::SeenRun;
 use crate::settings::Workspace;
 use crate::simulation::controls::Person;
 use crate::simulation::outside::Outside;
-use crate::simulation::plan::Plan;
-use crate::simulation::repository::File;
 
-/// What a run's timeline says when its plan waits for a warning about its code.
-const WARNINGS: [&str; 4] =
-    ["destroys every resource", "is a rollback", "does not match the plan", "has not been reviewed"];
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Edit {
-    Write(usize),
-    Removal(usize),
-}
-
-#[derive(Debug, Clone, Copy)]
+/// An edit that must not be applied.
+#[derive(Debug, Clone)]
 pub struct Taint {
     edit: Edit,
-    /// Where it must not be applied.
     workspace: Workspace,
-    /// The run that was stopped, that warned, or that undoes the edit.
+    /// The run that was stopped, undone or applied.
     source: RunId,
-    cause: Cause,
+    /// Those whose own runs may apply it.
+    owners: BTreeSet<Person>,
+    /// The upstream workspace in which it was refused, if this one had no run with the edit. A person's decision there is enough.
+    decided_in: Option<Workspace>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Cause {
-    /// Its user's confirmation in advance accepts it.
-    Stop,
-    /// Only this user can think better of it.
-    Undo(Person),
-    Warning,
-}
-
-/// The edits of the code that a plan carries out. Reverting drift is none.
-fn edits(plan: &Plan) -> BTreeSet<Edit> {
-    let of_files = plan.changes().into_iter().filter(|(address, _)| !address.ends_with("main"));
-    let edit = |(address, after): (&str, Option<usize>)| {
-        let before = plan.before.get(address).map(|value| value % 1000);
-        after.map(Edit::Write).or(before.map(Edit::Removal)).filter(|_| before != after)
-    };
-    of_files.filter_map(edit).collect()
-}
-
-/// The edits of other workspaces that reach a plan through their outputs.
-fn edits_read(plan: &Plan) -> impl Iterator<Item = Edit> {
-    let changes_sum = plan.changes().keys().any(|address| address.ends_with("main"));
-    let readings = plan.readings.iter().filter(move |_| changes_sum);
-    readings.filter_map(|reading| reading.outputs.get("a").copied()).map(Edit::Write)
-}
-
-fn with_descendants(outside: &Outside, workspace: Workspace) -> Vec<Workspace> {
-    let descendants = (!workspace.is_discovered()).then(|| outside.settings.descendants(workspace));
-    descendants.into_iter().flatten().chain([workspace]).collect()
-}
-
-/// The numbers in the files of the run's workspace.
-fn contents(outside: &Outside, run: &SeenRun) -> Option<BTreeSet<usize>> {
-    let commit = outside.checkouts.get(&run.id).map_or(run.pinned, |checkout| checkout.code.commit())?;
-    let files = outside.repository.get(commit).files.iter();
-    Some(
-        files
-            .filter(|(path, _)| path.0 == run.workspace && path.1 != File::NoMain)
-            .map(|(_, content)| *content)
-            .collect(),
-    )
+impl Taint {
+    fn is_own(&self, run: &SeenRun) -> bool {
+        self.workspace == run.workspace && run.creator.is_some_and(|creator| self.owners.contains(&creator))
+    }
 }
 
 impl Oracle {
-    /// Without a plan, the files that the infrastructure lacks stand for the run's edits.
-    fn edits_of(&self, outside: &Outside, id: RunId) -> BTreeSet<Edit> {
-        if let Some(plan) = outside.plans.get(&id).filter(|plan| !plan.has_failed()) {
-            return edits(plan);
-        }
-        let run = self.seen(id);
-        let applied = BTreeSet::from_iter(outside.ledger.resources(run.workspace).into_values());
-        contents(outside, run).unwrap_or_default().difference(&applied).copied().map(Edit::Write).collect()
+    fn taint_here(&mut self, edits: BTreeSet<Edit>, run: &SeenRun, owners: &BTreeSet<Person>) {
+        self.taints.extend(edits.into_iter().map(|edit| Taint {
+            edit,
+            workspace: run.workspace,
+            source: run.id,
+            owners: owners.clone(),
+            decided_in: None,
+        }));
     }
 
-    fn taint(&mut self, edits: &BTreeSet<Edit>, workspaces: &[Workspace], source: RunId, cause: Cause) {
-        for workspace in workspaces.iter().copied() {
-            self.taints.extend(edits.iter().map(|edit| Taint { edit: *edit, workspace, source, cause }));
+    fn taint_with_descendants(&mut self, outside: &Outside, edits: BTreeSet<Edit>, run: &SeenRun) {
+        for workspace in outside.settings.descendants(run.workspace) {
+            let is_due = |other: &&SeenRun| {
+                other.cause == RunCause::Push && !other.state.is_final() && other.pinned == run.pinned
+            };
+            let due = BTreeSet::from_iter(
+                self.seen_in(workspace).filter(is_due).flat_map(|other| edits::of_run(outside, other)),
+            );
+            self.taints.extend(edits.iter().map(|edit| Taint {
+                edit: *edit,
+                workspace,
+                source: run.id,
+                owners: BTreeSet::new(),
+                decided_in: (!due.contains(edit)).then_some(run.workspace),
+            }));
+        }
+        self.taint_here(edits, run, &BTreeSet::new());
+    }
+
+    pub fn taint_stopped(&mut self, outside: &Outside, id: RunId, by: Person) {
+        let run = self.seen(id).clone();
+        if !run.applies_its_code() {
+            return;
+        }
+        let edits = edits::of_run(outside, &run);
+        if run.creator == Some(by) {
+            self.taint_here(edits, &run, &[by].into());
+        } else {
+            self.taint_with_descendants(outside, edits, &run);
         }
     }
 
-    pub fn taint_stopped(&mut self, outside: &Outside, id: RunId) {
-        let run = self.seen(id);
-        if run.undoes.is_none() && !run.is_destroy && !run.is_repair {
-            let workspaces = with_descendants(outside, run.workspace);
-            self.taint(&self.edits_of(outside, id), &workspaces, id, Cause::Stop);
-        }
+    /// Notes that the owner has discarded the change of a run that had ended.
+    pub fn refuse(&mut self, outside: &Outside, id: RunId) {
+        self.taint_stopped(outside, id, Person::Owner);
+        self.seen.iter_mut().filter(|run| run.id == id).for_each(|run| run.is_refused = true);
+        self.count("discarded changes of replaced runs");
     }
 
     /// A person has accepted a warning about this run.
-    pub fn accept_taints(&mut self, outside: &Outside, id: RunId) {
+    pub fn accept_taints(&mut self, id: RunId) {
         let run = self.seen(id);
-        if run.undoes.is_none() && !run.is_destroy && !run.is_repair {
-            let workspaces = with_descendants(outside, run.workspace);
-            self.taints.retain(|taint| !workspaces.contains(&taint.workspace));
+        if run.applies_its_code() {
+            self.forget_taints(run.workspace);
         }
     }
 
-    /// `is_refusal` is whether a user says no to the run with this entry.
-    pub fn track_taints(&mut self, outside: &Outside, entry: &JournalEntry, is_refusal: bool) {
+    pub fn forget_taints(&mut self, workspace: Workspace) {
+        self.taints.retain(|taint| taint.workspace != workspace && taint.decided_in != Some(workspace));
+    }
+
+    /// `stopper` is the user who says no to the run with this entry.
+    pub fn track_taints(&mut self, outside: &Outside, entry: &JournalEntry, stopper: Option<Person>) {
         let run = self.seen(entry.run).clone();
-        let has_warning = entry.why.as_ref().is_some_and(|why| WARNINGS.iter().any(|one| why.contains(one)));
-        match run.undoes {
-            _ if run.is_plan_only || run.is_destroy || run.is_repair => {}
-            Some(undone)
-                if entry.from.is_none()
-                    && let Some(creator) = run.creator =>
-            {
-                let workspaces = with_descendants(outside, run.workspace);
-                self.taint(&self.edits_of(outside, undone), &workspaces, undone, Cause::Undo(creator));
-            }
-            // A user has thought better of the undo.
-            Some(undone) if is_refusal => {
-                let is_own = |cause| matches!(cause, Cause::Undo(by) if entry.by.user() == Some(by.name()));
-                self.taints.retain(|taint| !(taint.source == undone && is_own(taint.cause)));
-            }
-            Some(_) => {}
-            None if is_refusal => {
-                // The user has decided on the plan's warning, so only the stop remains.
-                if entry.from.is_some_and(|from| from.waits_for_person()) {
-                    self.taints.retain(|taint| taint.source != run.id);
-                }
-                self.taint_stopped(outside, run.id);
-            }
-            None if entry.to.waits_for_person() && has_warning => {
-                self.count("plans that waited for a warning about their code");
-                self.taint(&self.edits_of(outside, run.id), &[run.workspace], run.id, Cause::Warning);
-            }
-            // A person has confirmed the same plan with the same warning, in the run that this one repeats.
-            None if entry.why.as_ref().is_some_and(|why| why.contains("matching plan carries over")) => {
-                self.taints.retain(|taint| taint.source != run.id);
-            }
-            // An edit that has left the code is a new one if it returns.
-            None if entry.to == State::NoChanges => {
-                let code = contents(outside, &run).unwrap_or_default();
-                let remains = |edit| matches!(edit, Edit::Write(content) if code.contains(&content));
-                let is_here = |taint: &Taint| {
-                    taint.workspace == run.workspace && self.seen(taint.source).workspace == run.workspace
-                };
-                let gone = self.taints.iter().filter(|taint| is_here(taint) && !remains(taint.edit));
-                let gone = BTreeSet::from_iter(gone.map(|taint| (taint.source, taint.edit)));
-                self.taints.retain(|taint| !gone.contains(&(taint.source, taint.edit)));
-            }
-            None => {}
+        if let Some(by) = stopper {
+            self.taint_stopped(outside, run.id, by);
+        }
+        if let Some(undone) = run.undoes.filter(|_| entry.from.is_none() && run.creator.is_some()) {
+            let undone = self.seen(undone).clone();
+            self.taint_with_descendants(outside, edits::of_run(outside, &undone), &undone);
+        }
+        if entry.from == Some(entry.to) {
+            return;
+        }
+        if run.has_succeeded() && run.is_plain() {
+            self.taints.retain(|taint| !taint.is_own(&run));
+        }
+        if run.state == State::Applied && run.undoes.is_none() && !run.is_repair {
+            self.taint_reversal(outside, &run);
+        }
+    }
+
+    /// Protects an apply that has left the branch on purpose.
+    fn taint_reversal(&mut self, outside: &Outside, run: &SeenRun) {
+        let plan = &outside.plans[&run.id];
+        let confirmers = outside.ledger.runs[&run.id].confirmations.iter().map(|one| one.by);
+        let owners = run.creator.map_or_else(|| confirmers.collect(), |creator| [creator].into());
+        let facts = self.runs.iter().find(|facts| facts.id == run.id);
+        if run.is_destroy {
+            self.taint_here([Edit::Creation].into(), run, &owners);
+        } else if facts
+            .is_some_and(|one| one.origin == Origin::Retry && one.is_outdated(outside, one.queued_at))
+        {
+            self.count("applied rollbacks");
+            self.taint_with_descendants(outside, edits::reversal(plan), run);
+        } else if let Some(value) = plan.hotfix {
+            self.count("applied hotfixes");
+            self.taint_here([Edit::Removal(value)].into(), run, &owners);
         }
     }
 
     /// Judges the moment at which an apply starts.
-    pub fn check_taints(&mut self, outside: &Outside, id: RunId) -> Verdict {
-        let run = self.seen(id);
-        if run.undoes.is_some() || run.is_destroy || run.is_repair {
+    pub fn check_taints(&self, outside: &Outside, run: &SeenRun) -> Verdict {
+        if !run.applies_its_code() {
             return Ok(());
         }
-        let workspaces = with_descendants(outside, run.workspace);
-        let plan = &outside.plans[&id];
-        let applied = BTreeSet::from_iter(edits(plan).into_iter().chain(edits_read(plan)));
-        let workspace = run.workspace;
-        // One user makes all stops, and all confirmations in advance.
-        if self.confirmed_in_advance.contains(&id) {
-            self.taints
-                .retain(|taint| !(taint.cause == Cause::Stop && workspaces.contains(&taint.workspace)));
-        }
-        let found =
-            self.taints.iter().find(|taint| taint.workspace == workspace && applied.contains(&taint.edit));
-        found.map_or(Ok(()), |Taint { edit, source, .. }| {
+        let effects = edits::effects(&outside.plans[&run.id]);
+        let is_applied = |taint: &&Taint| {
+            taint.workspace == run.workspace && !taint.is_own(run) && effects.contains(&taint.edit)
+        };
+        self.taints.iter().find(is_applied).map_or(Ok(()), |Taint { edit, source, .. }| {
             Err(format!(
-                "{id} applied a tainted edit, and no one had confirmed a warning: {edit:?} of {source}"
+                "{} applied a tainted edit, and no one had confirmed a warning: {edit:?} of {source}",
+                run.id
             ))
         })
     }

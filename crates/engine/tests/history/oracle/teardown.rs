@@ -24,19 +24,6 @@ impl Oracle {
         unsuccessful.find(|other| other.batch == run.batch).map(|other| other.id)
     }
 
-    /// Whether the apply that triggered the run had a destroy queued behind it, which has succeeded since.
-    pub fn would_undo_teardown(&self, run: &RunFacts) -> bool {
-        let cause = run.triggered_by.map(|id| self.run(id)).filter(|cause| cause.state == State::Applied);
-        cause.is_some_and(|cause| {
-            let mut destroys = self.runs_of(cause.workspace).filter(|other| other.kind == Kind::Destroy);
-            destroys.any(|other| {
-                other.has_succeeded()
-                    && cause.queued_at < other.queued_at
-                    && Some(other.queued_at) < cause.ended_at
-            })
-        })
-    }
-
     /// Checks the workspaces that a waiting destroy plan names as still having resources.
     pub fn check_dependents(&self, outside: &Outside, run: &RunFacts, named: &[String]) -> Verdict {
         if run.kind != Kind::Destroy || !run.state.waits_for_person() || outside.ledger.is_disturbed {

@@ -12,7 +12,7 @@ use crate::actions::Action::*;
 use crate::actions::Change::*;
 use crate::actions::Operation::*;
 use crate::actions::Target::Daemon;
-use crate::settings::Feature::Supersede;
+use crate::settings::Feature::{ListedDeletes, Supersede};
 use crate::settings::Link::Independent;
 use crate::settings::Mode::Auto;
 use crate::settings::Workspace::*;
@@ -22,7 +22,7 @@ use crate::world::World;
 /// `App` gets the resource `t.a` of `Net` into its state, as an import would. It is no action, because the other checks give
 /// each object one workspace.
 fn shared() -> World {
-    let mut world = world(&[(Net, Auto), (App, Auto)], Independent, &[Supersede]);
+    let mut world = world(&[(Net, Auto), (App, Auto)], Independent, &[Supersede, ListedDeletes]);
     world.after(&[Git(Push(&[(Net, A), (Net, B), (App, B)]))]);
     let instance = world.states(Net, 1).remove(0).instances.remove("t.a").unwrap();
     let mut state = world.states(App, 1).remove(0);

@@ -1,5 +1,7 @@
 //! Sets up scenarios, and asserts that the intended situation arose.
 
+use std::collections::BTreeSet;
+
 use lifecycle::State;
 use vcs_types::StatusState;
 
@@ -42,6 +44,33 @@ impl World {
 
     pub fn expect_up_to_date(&mut self, workspace: Workspace, is_up_to_date: bool) -> &mut Self {
         self.expect(self.is_up_to_date(workspace), is_up_to_date)
+    }
+
+    /// The state of the workspace's newest full run.
+    pub fn expect_last(&mut self, workspace: Workspace, state: State) -> &mut Self {
+        let found = self
+            .oracle
+            .seen_in(workspace)
+            .rfind(|run| !(run.is_plan_only || run.is_repair))
+            .map(|run| run.state);
+        self.expect(found, Some(state))
+    }
+
+    /// The workspaces that are paused.
+    pub fn expect_paused(&mut self, workspaces: &[Workspace]) -> &mut Self {
+        let paused = self.ids.iter().filter(|(_, id)| !self.pause_of(**id).is_empty());
+        let found = Vec::from_iter(paused.map(|(workspace, _)| *workspace));
+        self.expect(found.as_slice(), workspaces)
+    }
+
+    /// The workspace's newest plan waits, and these are the codes of its warnings.
+    pub fn expect_warnings(&mut self, workspace: Workspace, codes: &[&str]) -> &mut Self {
+        let id = self.oracle.seen_in(workspace).rfind(|run| run.state.waits_for_person()).map(|run| run.id);
+        let waiting = self.readiness().into_iter().find(|(run, _)| Some(run.id) == id);
+        let found = waiting.map(|(_, readiness)| {
+            BTreeSet::from_iter(readiness.warnings().map(|warning| warning.kind().description().code))
+        });
+        self.expect(found, Some(codes.iter().copied().collect()))
     }
 
     pub fn expect_plans(&mut self, count: usize) -> &mut Self {

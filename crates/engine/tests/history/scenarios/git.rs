@@ -16,6 +16,7 @@ use crate::settings::Kind;
 use crate::settings::Link::*;
 use crate::settings::Mode::*;
 use crate::settings::Workspace::*;
+use crate::simulation::controls::Person::Bob;
 use crate::simulation::forge::Author::*;
 use crate::simulation::forge::Outage;
 use crate::simulation::outside::Command;
@@ -366,7 +367,7 @@ fn rejection_from_an_outage_survives_an_unrelated_push() {
         // The destroy only delays the next run's fetch until the outage is over.
         .perform(&[PUSH_PROD, Slow(Net, Command::Plan), User(Net, Queue(Kind::Destroy))])
         .after(&[Forge(Outage::GitDown), User(Net, RUN), Heal, Resume])
-        .after(&[User(Net, Discard), PUSH_PROD, Configure(Net, Auto)])
+        .after(&[User(Net, DiscardAs(Bob)), PUSH_PROD, Configure(Net, Auto)])
         .after(&[User(Net, RUN)])
         .expect_runs(Net, &[NoChanges, DISCARDED, NeedsConfirmation]);
 }

@@ -76,6 +76,28 @@ fn cancel_stops_the_pending_runs_before_the_apply() {
 }
 
 #[test]
+fn empty_plan_downstream_releases_no_undo() {
+    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+        .after(&[GOOD])
+        .after(&[BAD])
+        .after(&[Fail(App, Command::Plan), UndoChange(0)])
+        .after(&[User(Net, Confirm), User(App, Queue(Kind::Normal))])
+        .expect_runs(App, &[Applied, Applied, FAILED, NoChanges])
+        .expect_runs(Net, &[Applied, Applied, Applying(Queued)]);
+}
+
+#[test]
+fn repair_goes_ahead_of_a_waiting_plan() {
+    world(&[(Net, Manual)], Independent, &[])
+        .after(&[GOOD])
+        .after(&[User(Net, Confirm), BAD])
+        .after(&[User(Net, Forget)])
+        .expect_runs(Net, &[Applied, Discarded(Stage::Plan), State::Pending])
+        .after(&[User(Net, Confirm)])
+        .expect_runs(Net, &[Applied, Discarded(Stage::Plan), NeedsConfirmation]);
+}
+
+#[test]
 fn forgotten_resource_is_not_created_again_unattended() {
     world(&[(Net, Auto), (App, Auto)], Triggers, &[])
         .after(&[GOOD])

@@ -41,18 +41,14 @@ fn revert_does_not_release_rejected_commit() {
 }
 
 #[test]
-fn upstream_fix_does_not_vouch_for_downstream_part_of_failed_commit() {
+fn upstream_failure_holds_downstream_until_a_fix_succeeds() {
     for failing in [Command::Plan, Command::Apply, Command::Hook] {
         world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
             .after(&[Fail(Net, failing), PUSH_BOTH])
+            .expect_runs(App, &[Pending])
             .after(&[Git(Push(&[(Net, B)]))])
-            .expect_runs(App, &[NeedsConfirmation]);
+            .expect_runs(App, &[Applied]);
     }
-    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
-        .after(&[Fail(Net, Command::Plan), CHANGE_OUTPUT])
-        .after(&[Git(Push(&[(App, B)]))])
-        .after(&[Git(Push(&[(Net, B)]))])
-        .expect_runs(App, &[Applied]);
 }
 
 #[test]

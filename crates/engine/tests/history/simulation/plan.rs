@@ -29,6 +29,8 @@ pub struct Plan {
     /// The outputs after the apply.
     pub outputs: Outputs,
     pub readings: Vec<Reading>,
+    /// The value that a variable of the run gives to the resource of the file `A`.
+    pub hotfix: Option<usize>,
     /// Whether it has an error that no other workspace can resolve.
     pub is_broken: bool,
     /// Whether it needs the output `a` of `Net`, which does not exist.
@@ -102,7 +104,7 @@ impl Plan {
         json!({
             "format_version": "1.2",
             "terraform_version": VERSION,
-            "configuration": { "root_module": { "variables": { "key": { "sensitive": true } } } },
+            "configuration": { "root_module": { "variables": { "key": { "sensitive": true }, "size": {} } } },
             "resource_changes": Value::from_iter(changes),
             "resource_drift": Value::from_iter(drift),
             "output_changes": Value::Object(outputs.collect()),

@@ -156,7 +156,7 @@ impl Terraform {
         let mut text = String::new();
         text.extend(plan.readings.iter().map(|reading| format!("{}: Reading...\n", reading.address())));
         if plan.is_broken {
-            let key = sensitive_variable(step);
+            let key = variable(step, "key");
             text += &format!(
                 "╷\n│ Error: Invalid value {key}\n│ \n│   with t.broken[{key}],\n│   on broken.tf line 7, in resource \"t\" \"broken\":\n\
                  │    7:   key = var.key\n│ \n│ {key} is not allowed.\n╵\n"
@@ -308,8 +308,14 @@ fn evaluate(plan: &mut Plan, workspace: Workspace, commit: Commit, step: &Step, 
     for ((_, file), content) in files.filter(|(path, _)| path.0 == workspace) {
         let mut address = format!("t.{}{}", plan.source, file.name());
         match file {
-            repository::File::A => plan.outputs.extend([("a".to_owned(), *content)]),
-            repository::File::Keyed => address += &format!("[{}]", sensitive_variable(step)),
+            repository::File::A => {
+                plan.hotfix = variable(step, "size").as_u64().map(|value| value as usize);
+                let value = plan.hotfix.unwrap_or(*content);
+                plan.outputs.insert("a".to_owned(), value);
+                plan.after.insert(address, value);
+                continue;
+            }
+            repository::File::Keyed => address += &format!("[{}]", variable(step, "key")),
             repository::File::Broken => plan.is_broken = true,
             repository::File::NeedsNet => {
                 plan.lacks_output = !outside.ledger.outputs(Workspace::Net).contains_key("a");
@@ -325,10 +331,10 @@ fn evaluate(plan: &mut Plan, workspace: Workspace, commit: Commit, step: &Step, 
     }
 }
 
-fn sensitive_variable(step: &Step) -> Value {
+fn variable(step: &Step, name: &str) -> Value {
     let file = step.arguments.iter().find_map(|argument| argument.strip_prefix("-var-file="));
     let variables = file.map(|file| serde_json::from_slice::<Value>(&fs::read(file).unwrap()).unwrap());
-    variables.unwrap_or_default()["key"].clone()
+    variables.unwrap_or_default()[name].clone()
 }
 
 fn state_in(root: &Path) -> PathBuf {
