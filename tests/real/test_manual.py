@@ -165,6 +165,15 @@ def test_approvals_and_freezes(daemon, reader, forge):
     run.ends("Applied")
 
 
+@follows("guides/auto-apply.md")
+def test_pause_and_resume(daemon, reader):
+    daemon.workspace("app", {"main.tf": data()}, auto_apply=True)
+    daemon.start()
+    reader.follow("workspace pause")
+    run = daemon.run("app").waits_for("auto-apply-paused")
+    assert run.id in reader.follow("workspace resume")
+
+
 @follows("guides/changes.md")
 def test_changes(daemon, reader, forge):
     lamp = 'variable "lamp" { default = "halogen" }\n' + data("lamp", "var.lamp")
@@ -234,13 +243,13 @@ def test_discovery(daemon, reader, clone):
     clone.push({f"prod/{name}/main.tf": data(name) for name in ("app", "db", "net")})
     daemon.extra_config = with_settings
     write_files(daemon.directory, {"copy/signalbox.hcl": daemon.config_text(), "secrets/db_password": "x"})
-    daemon.extra_config = template
+    daemon.extra_config = template.replace("  environment", "  auto_apply = true\n  environment")
     daemon.start()
     daemon.cli("vcs", "sync")
     assert "prod-net" in reader.follow("workspace list")
 
     commit = push(daemon, clone, {"prod/dns/main.tf": data("dns")})
-    run = run_of(daemon, "prod-dns", commit).expect("Needs Confirmation")
+    run = run_of(daemon, "prod-dns", commit).waits_for("first-plan")
     assert "sensitive_variables.db_password" in reader.follow("config diff")
     assert "first plan" in reader.follow("run show")
     run.confirm().ends("Applied")
@@ -252,7 +261,7 @@ def test_discovery(daemon, reader, clone):
     push(daemon, clone, {})
     assert "prod-dns (removed)" in reader.follow("workspace list")
 
-    daemon.run("prod-net").expect("Needs Confirmation").confirm().ends("Applied")
+    daemon.apply("prod-net")
     clone.git("mv", "prod/net", "prod/network")
     push(daemon, clone, {"prod/network/main.tf": data("net", '"edited"')})
     assert "renamed_from" in reader.follow("config discovery", 1)

@@ -158,7 +158,7 @@ def test_patterns_and_downstream_select_what_a_user_may_apply(daemon, signalbox)
     assert paused(daemon) == {"net"}
     for command in (("pause", "dns"), ("resume", "net")):
         assert "not authorized" in Console(daemon, "pat")("workspace", *command, status=1)
-    assert "no workspace matches" in signalbox("workspace", "pause", "dns", "typo-*", status=2)
+    assert "no workspace matches" in signalbox("workspace", "pause", "dns", "typo-*", status=1)
     assert paused(daemon) == {"net"}
 
     assert results("pause", "net", "--downstream", "--reason", "Move").keys() == {"net", "db", "app-a"}

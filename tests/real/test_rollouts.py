@@ -302,7 +302,7 @@ def test_a_teardown_stops_at_a_failure_and_continues_after_a_retry(daemon, signa
     (scratch / "in-use").touch()
     stopped = signalbox("run", "start", "*", "--destroy", "--auto-apply", "--follow", status=1)
     assert [len(resources(daemon, name)) for name in chain] == [1, 1, 0]
-    assert re.search(r"net +Pending \(held\)", signalbox("workspace", "list"))
+    assert re.search(r"net \(paused by owner\) +Pending \(held\)", signalbox("workspace", "list"))
 
     (scratch / "in-use").unlink()
     signalbox(*suggested(stopped, "change retry"))

@@ -92,7 +92,11 @@ def follow(daemon, example, number):
 @each_backend
 def test_the_guide(daemon, forge, moto, backend):
     app = {"app/main.tf": moto.provider() + STAYS, "app/logs.tf": BUCKET}
-    start(daemon, forge, moto, app | backend_file(moto, backend, "app"))
+    # The guide's reader confirms the first plan, which would otherwise count as seen.
+    workspaces = WORKSPACES.replace(
+        'workspace "storage" {', 'workspace "storage" {\nconfirm_first_plan = true'
+    )
+    start(daemon, forge, moto, app | backend_file(moto, backend, "app"), workspaces)
     s3 = moto.client("s3")
     # A bucket that was created again would lack this setting.
     s3.put_bucket_versioning(Bucket="acme-logs", VersioningConfiguration={"Status": "Enabled"})
@@ -101,11 +105,8 @@ def test_the_guide(daemon, forge, moto, backend):
     number = propose(daemon, forge, "split", files | backend_file(moto, backend, "storage"))
     follow(daemon, REVIEW, number)
     commit = merge(daemon, forge, number)
-    if backend == "s3":
-        new = run_of(daemon, "storage", commit).waits_for("new-external-state")
-        run_of(daemon, "app", commit).waits_for("upstream-unfinished")
-        new.confirm()
-    run_of(daemon, "app", commit).ends("Applied")
+    run_of(daemon, "storage", commit).waits_for("new-external-state" if backend == "s3" else "first-plan")
+    run_of(daemon, "app", commit).waits_for("upstream-unfinished")
     follow(daemon, ROLLOUT, number)
 
     commit = forge.clone.reset().push({"storage/logs.tf": BUCKET, "app/logs.tf": ""})

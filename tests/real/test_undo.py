@@ -328,10 +328,11 @@ def test_an_undo_does_not_destroy_what_a_repair_has_moved(daemon, signalbox):
     daemon.apply("app")
     signalbox("state", "mv", "app", "terraform_data.db", "terraform_data.primary", "--yes")
     (source / "main.tf").write_text(database.format("primary") + server("v2"))
-    renamed = daemon.run("app", "--auto-apply").waits_for(PAUSED).confirm().ends("Applied")
+    daemon.run("app", "--auto-apply").waits_for(PAUSED).confirm().ends("Applied")
 
-    _, undo = queued(daemon, "run", "undo", renamed.id)
-    assert "state mv app terraform_data.primary terraform_data.db" in undo["app"].ends("Plan Errored").text()
+    signalbox("run", "undo", "app")
+    undo = nth_run(daemon, "app", 4).ends("Plan Errored")
+    assert "state mv app terraform_data.primary terraform_data.db" in undo.text()
 
 
 def test_a_crash_leaves_all_of_an_undo_or_none(daemon, signalbox, release):

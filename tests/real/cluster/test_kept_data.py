@@ -27,8 +27,8 @@ CODES_SINCE_PAUSES = {
     "undecided": ["destroys-everything", PAUSED],
     "doubting": ["was-withheld"],
     # These had a confirmation, which a flag may have ended.
-    "approved": ["auto-apply-off", "needs-approval", PAUSED],
-    "frozen": ["auto-apply-off", PAUSED, "frozen"],
+    "approved": ["auto-apply-off", "needs-approval", PAUSED, "confirmation-lapsed"],
+    "frozen": ["auto-apply-off", PAUSED, "confirmation-lapsed", "frozen"],
 }
 
 
@@ -114,6 +114,12 @@ def with_pauses(answers):
     for answer in (answer for path, answer in answers["whole"].items() if path.endswith("/status")):
         for flag in answer["flags"]:
             flag.update(code=PAUSED, by="signalbox" if flag["code"] == "partial-change" else flag["by"])
+        # The flag of a destroy was stored, but not shown.
+        if answer["currency"] == "destroyed":
+            ended = answers["whole"][f"v2/runs/{answer['run']}"]["data"]["attributes"]["status-timestamps"]
+            answer["flags"] = [
+                {"code": PAUSED, "by": "owner", "at": ended["applied-at"], "run": answer["run"]}
+            ]
     for part, codes in CODES_SINCE_PAUSES.items():
         own = answers["whole"][f"v2/runs/{answers['runs'][part]}"]["data"]["attributes"]["signalbox"]
         own["wait-reasons"] = [{"code": code} for code in codes]
