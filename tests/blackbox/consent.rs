@@ -60,6 +60,7 @@ async fn trigger_auto_applies_unless_destroying_everything() {
     std::fs::write(world.source("files").join("main.tf"), "").unwrap();
     assert_waits_and_discard(&world, &trigger(&world).await, "destroys every resource").await;
     assert_waits_and_discard(&world, &world.queue("net").await, "destroys every resource").await;
+    world.client("operator").resume_workspace(&world.workspace("net").await.id).await.unwrap();
     let confirmed = world.queue_as("operator", "net", auto_apply()).await;
     assert_timeline(&world, &confirmed, "Applied", "confirmed in advance by operator").await;
 }

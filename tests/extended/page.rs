@@ -320,5 +320,5 @@ async fn run_form_requires_explicit_auto_apply() {
     let run = world.reaches(&crate::support::newest(&world).await, "Needs Confirmation").await;
     world.cancel(&run).await;
     let page = visitor.get("/app/acme/workspaces/net").await.1;
-    assert!(page.contains("Flagged: operator stopped") && !page.contains("apply automatically"), "{page}");
+    assert!(page.contains("Paused: operator stopped") && !page.contains("apply automatically"), "{page}");
 }

@@ -11,6 +11,7 @@ use wire::{
     AutoApplyPause, BranchStatus, Interruption, WorkspaceConditions, WorkspaceNotice, WorkspaceStatus,
 };
 
+use crate::extensions::pauses::Origins;
 use crate::extensions::{interruptions, workspace_status};
 use crate::jsonapi::Result;
 use crate::reader::Reader;
@@ -40,6 +41,8 @@ impl Reader {
                 .into_iter()
                 .map(|(one, status)| (one.id, status)),
         );
+        let reasons = Vec::from_iter(statuses.values().flat_map(Status::pause));
+        let origins = Origins::of(self, reasons.into_iter()).await?;
         let unlisted = lifecycle::status::of(lifecycle::status::Facts::default());
         let described = workspaces.iter().map(|workspace| {
             let status = statuses.get(&workspace.id).unwrap_or(&unlisted);
@@ -51,13 +54,15 @@ impl Reader {
                 ..*one
             });
             let has_conflict = workspace.hold_reason().is_some() || workspace.orphaned.is_some();
+            let shown = workspace_status::shown(workspace, status, &origins);
             let conditions = WorkspaceConditions {
                 conflict: has_conflict.then(|| notice(workspace)),
                 interruption,
-                pause: pause(workspace, status, settings),
+                pause: pause(&shown)
+                    .filter(|_| settings.get(&workspace.id).is_some_and(PublicSettings::auto_applies)),
                 branch: branches.remove(&workspace.id).map(branch_status),
             };
-            (workspace.id, (workspace_status::shown(workspace.id, status), conditions))
+            (workspace.id, (shown, conditions))
         });
         Ok(described.collect())
     }
@@ -73,21 +78,9 @@ fn notice(workspace: &Workspace) -> WorkspaceNotice {
     }
 }
 
-/// The newest flag of a workspace that would otherwise auto-apply.
-fn pause(
-    workspace: &Workspace,
-    status: &Status,
-    settings: &HashMap<WorkspaceId, PublicSettings>,
-) -> Option<AutoApplyPause> {
-    let settings = settings.get(&workspace.id)?;
-    let auto_applies = settings.auto_apply || settings.auto_apply_run_trigger || settings.auto_apply_reviewed;
-    status.flags().next().filter(|_| auto_applies).map(|flag| AutoApplyPause {
-        workspace: workspace.id.to_string(),
-        by: flag.by.clone(),
-        at: flag.at,
-        run: flag.run.map(|run| run.to_string()),
-        message: flag.to_string(),
-    })
+fn pause(status: &WorkspaceStatus) -> Option<AutoApplyPause> {
+    let wire::PauseReason { by, at, run, message, .. } = status.pause.first()?.clone();
+    Some(AutoApplyPause { workspace: status.workspace.clone(), by, at, run, message })
 }
 
 pub(crate) fn branch_status(found: watcher::BranchStatus) -> BranchStatus {

@@ -41,8 +41,8 @@ pub(crate) async fn read(api: &ApiState, run: &Run) -> Result<Option<PlanDiff>> 
         None => compare(api, run, digest).await?,
     };
     diff.warnings.extend(run.plan.iter().flat_map(|plan| Warning::of_versions(&plan.changed_versions)));
-    let claims = run.plan.iter().flat_map(|plan| plan.claim_warnings.iter().flatten());
-    diff.warnings.extend(claims.map(|claim| Warning::plain(claim)));
+    let of_apply = run.plan.iter().flat_map(|plan| plan.preview_warnings.iter().flatten());
+    diff.warnings.extend(of_apply.map(|warning| Warning::plain(warning)));
     diff.warnings.extend(run.options.plan.refresh.remark(run.refresh()).map(Warning::plain));
     let (api, id, log) = (api.clone(), run.id, log_tail(api, run).await?);
     let with_warnings = async_util::spawn_blocking(move || {

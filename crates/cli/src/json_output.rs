@@ -316,7 +316,7 @@ pub(crate) struct WorkspaceJson<'a> {
     auto_apply: bool,
     /// Whether it is up to date, or why not.
     status: SnakeCase<'a, wire::WorkspaceStatus>,
-    /// Present only while a flag pauses auto-apply.
+    /// Present only while auto-apply is paused.
     #[serde(skip_serializing_if = "Option::is_none")]
     auto_apply_pause: Option<&'a wire::AutoApplyPause>,
     /// Present only if the workspace watches a repository, and it is known what it has applied.

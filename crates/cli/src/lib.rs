@@ -30,6 +30,7 @@ mod open;
 pub mod output;
 mod outputs;
 pub mod paint;
+mod pause;
 mod plan;
 mod progress;
 mod pull_request;

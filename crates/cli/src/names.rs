@@ -1,6 +1,6 @@
 //! Resolves user-supplied names. A run is identified by its ID, an ID prefix, its workspace, `latest`, `waiting`, `failed` or `drifted`.
 
-use client::{ClientError, Run, RunFilter, RunSearch, Workspace};
+use client::{ClientError, Run, RunFilter, RunSearch, Workspace, WorkspaceFilter};
 
 use super::args::RunArg;
 use super::context::Context;
@@ -187,6 +187,27 @@ pub(crate) async fn workspace(name: &str, context: &Context) -> Result<Workspace
         None => "`signalbox workspace list` shows those that you have access to".to_owned(),
     };
     Err(Failure::refused(error.to_string(), help))
+}
+
+/// The workspaces that match the filter and are in the project, by name.
+pub(crate) async fn workspaces(
+    filter: &WorkspaceFilter,
+    project: Option<&str>,
+    context: &Context,
+) -> Result<Vec<Workspace>, Failure> {
+    let project_id = match project {
+        Some(name) => Some(project_id(name, context).await?),
+        None => None,
+    };
+    let filter = WorkspaceFilter { project_id, ..filter.clone() };
+    let (mut all, mut next) = (Vec::new(), Some(1));
+    while let Some(number) = next {
+        let page = context.client.workspaces(&filter, number, 100).await?;
+        next = page.next_page().filter(|next| *next > number);
+        all.extend(page.items);
+    }
+    all.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(all)
 }
 
 pub(crate) async fn project_id(name: &str, context: &Context) -> Result<String, Failure> {

@@ -13,7 +13,7 @@ use super::json_output::{WorkspaceJson, snake_case};
 use super::manage::{team_access, workspaces};
 use super::paint::{self, Paint};
 use super::table::{Cell, Table};
-use super::{names, terminal, time, workspace_warnings};
+use super::{names, pause, terminal, time, workspace_warnings};
 
 pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<(), Failure> {
     let client = &context.client;
@@ -23,7 +23,7 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
             let filter =
                 WorkspaceFilter { search, tags: tag, with_labels: true, ..WorkspaceFilter::default() };
             let is_filtered = project.is_some() || filter != WorkspaceFilter::default();
-            let mut found = find(&filter, project.as_deref(), context).await?;
+            let mut found = names::workspaces(&filter, project.as_deref(), context).await?;
             found.sort_by(|one, other| {
                 let [one, other] = [one, other].map(|row| (row.name.as_str(), row.current_run.as_deref()));
                 sort.compare(one, other)
@@ -53,6 +53,10 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
         WorkspaceCommand::Forget { workspace, yes } => {
             workspaces::forget(&names::workspace(&workspace.workspace, context).await?, yes, context).await
         }
+        WorkspaceCommand::Pause { targets, reason } => {
+            pause::pause(&targets, reason.as_deref().unwrap_or_default(), context).await
+        }
+        WorkspaceCommand::Resume { targets } => pause::resume(&targets, context).await,
         WorkspaceCommand::Lock { workspace, reason } => {
             let found = names::workspace(&workspace.workspace, context).await?;
             client.lock_workspace(&found.id, reason.as_deref().unwrap_or_default()).await?;
@@ -76,26 +80,6 @@ async fn done(workspace: &Workspace, what: &str, context: &Context) -> Result<()
         return context.output.document(&WorkspaceJson::new(&workspace), false);
     }
     context.output.print(&format!("{}: {what}\n", terminal::line(&workspace.name)))
-}
-
-pub(super) async fn find(
-    filter: &WorkspaceFilter,
-    project: Option<&str>,
-    context: &Context,
-) -> Result<Vec<Workspace>, Failure> {
-    let project_id = match project {
-        Some(name) => Some(names::project_id(name, context).await?),
-        None => None,
-    };
-    let filter = WorkspaceFilter { project_id, ..filter.clone() };
-    let (mut all, mut next) = (Vec::new(), Some(1));
-    while let Some(number) = next {
-        let page = context.client.workspaces(&filter, number, 100).await?;
-        next = page.next_page().filter(|next| *next > number);
-        all.extend(page.items);
-    }
-    all.sort_by(|a, b| a.name.cmp(&b.name));
-    Ok(all)
 }
 
 fn list(workspaces: &[Workspace], is_filtered: bool, context: &Context) -> Result<(), Failure> {
@@ -219,13 +203,14 @@ fn show_text(workspace: &Workspace, now: Timestamp, paint: Paint) -> String {
     field("State", &run.map_or_else(|| "no runs yet".to_owned(), |run| paint.state(run)));
     field("Run", &run.map(|run| terminal::line(&run.id)).unwrap_or_default());
     let status = &workspace.status;
-    let is_flagged = status.summary == wire::StatusSummary::Flagged;
-    let remark = if is_flagged { "its plans wait for a person" } else { &status.remark };
+    let is_paused = status.summary == wire::StatusSummary::Paused;
+    let remark = if is_paused { "its plans wait for a person" } else { &status.remark };
     field("Status", &terminal::line(&format!("{}: {remark}", status.summary.label())));
-    for flag in &status.flags {
-        let line = format!("{}, {}. {}", flag.message, time::ago(flag.at, now), flag.advice);
-        field("Flag", &paint.with(paint::ATTENTION, &terminal::line(&line)));
+    for reason in &status.pause {
+        let line = format!("{}, {}", reason.message, time::ago(reason.at, now));
+        field("Paused", &paint.with(paint::ATTENTION, &terminal::line(&line)));
     }
+    field("", &status.pause.first().map(|reason| terminal::line(&reason.advice)).unwrap_or_default());
     if let Some(branch) = workspace.conditions.branch.as_ref().filter(|branch| branch.behind.is_some()) {
         field("Branch", &terminal::line(&branch.describe()));
     }

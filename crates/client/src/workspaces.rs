@@ -131,6 +131,19 @@ impl Client {
         self.get(self.v2(["workspaces", id]), &[include(true)]).await
     }
 
+    /// Pauses auto-apply in a workspace, so that its plans wait for a person.
+    pub async fn pause_workspace(&self, id: &str, reason: &str) -> Result<(), ClientError> {
+        let url = self.extension_url(["workspaces", id, "actions", "pause"]);
+        let request = self.post_request(&url, &wire::PauseRequest { reason: reason.to_owned() });
+        self.send(request, &url).await.map(drop)
+    }
+
+    /// Ends a workspace's pause. This starts no apply.
+    pub async fn resume_workspace(&self, id: &str) -> Result<wire::Resumed, ClientError> {
+        let url = self.extension_url(["workspaces", id, "actions", "resume"]);
+        self.post_with_long_timeout(url, &serde_json::json!({})).await
+    }
+
     /// Locks a workspace, so that its runs stay pending until it is unlocked.
     ///
     /// # Errors

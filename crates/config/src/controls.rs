@@ -59,9 +59,7 @@ pub enum ChangeAction {
 impl ChangeFilter {
     /// Whether it selects a change with these actions, and this old or new address.
     pub fn selects(&self, actions: &[ChangeAction], address: &str) -> bool {
-        // A pattern for a resource or a module also covers its instances and contents.
-        let starts = address.match_indices(['[', '.']).map(|(end, _)| &address[..end]).chain([address]);
-        let matches = |pattern: &String| starts.clone().any(|start| ::text::matches_wildcard(pattern, start));
+        let matches = |pattern: &String| lifecycle::deletions::matches_address(pattern, address);
         actions.iter().any(|action| self.actions.is_empty() || self.actions.contains(action))
             && (self.addresses.is_empty() || self.addresses.iter().any(matches))
     }

@@ -354,6 +354,15 @@ pub struct WorkspaceConfig {
 }
 
 impl WorkspaceConfig {
+    /// Whether a setting auto-applies its pushes, triggers or schedules, and the file does not say what they may delete.
+    pub fn lacks_auto_apply_deletes(&self) -> bool {
+        let has_pushes = self.vcs.as_ref().is_some_and(|vcs| vcs.push && !vcs.auto_apply_reviewed);
+        let has_triggers =
+            !self.run_triggers.is_empty() && self.auto_apply_run_trigger.unwrap_or(self.auto_apply);
+        let is_unattended = has_triggers || self.auto_apply && (has_pushes || !self.schedules.is_empty());
+        is_unattended && self.command_options.auto_apply_deletes.is_none()
+    }
+
     /// The workspaces that are applied first, apart from those of `run_triggers`.
     pub fn dependencies(&self) -> impl Iterator<Item = &String> {
         self.depends_on.iter().chain(&self.derived_depends_on)

@@ -525,7 +525,7 @@ const BEFORE_OPTIONS: &[Entry] = &[
         "the server's",
         "The engine's binary",
     ),
-    entry("auto_apply", "false").doc("bool", "`false`", "[Auto-apply](../guides/workspaces.md#auto-apply)"),
+    entry("auto_apply", "false").doc("bool", "`false`", "[Auto-apply](../guides/auto-apply.md)"),
     entry("auto_apply_run_trigger", "true").doc(
         "bool",
         "as `auto_apply`",

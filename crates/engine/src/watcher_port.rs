@@ -179,6 +179,11 @@ impl WatcherPort {
         Box::pin(self.context.readiness_by_run(runs))
     }
 
+    /// Pauses each workspace that has something to apply, and is downstream of a pause that spreads.
+    pub fn spread_pauses(&self) -> Reply<'_, ()> {
+        Box::pin(self.context.spread_pauses())
+    }
+
     /// What would block a run that joined the workspace's queue now.
     pub fn blockers_of_new_run<'a>(&'a self, workspace: &'a Workspace) -> Reply<'a, Vec<Blocker>> {
         Box::pin(self.context.blockers_of_new_run(workspace))

@@ -21,16 +21,6 @@ pub struct LoggedCommit {
     pub paths: BTreeSet<String>,
 }
 
-/// A file of a commit.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ListedFile {
-    /// Its path in the repository.
-    pub path: String,
-    /// The hash of its content.
-    pub object: String,
-    size: usize,
-}
-
 impl Mirror {
     /// The first-parent history of `to` without that of `from`, newest first.
     pub async fn log(&self, from: Option<&str>, to: &str) -> Result<Vec<LoggedCommit>, Error> {
@@ -102,36 +92,6 @@ impl Mirror {
             ])
             .await?;
         Ok(listed.split_terminator('\0').map(str::to_owned).collect())
-    }
-
-    /// The plain files that are directly in these directories of a commit, or with `None`, anywhere in it.
-    pub async fn files_in(
-        &self,
-        commit: &str,
-        directories: Option<&[&str]>,
-    ) -> Result<Vec<ListedFile>, Error> {
-        let listed = match directories {
-            None => self.list(commit).await?,
-            Some(directories) => {
-                let paths = Vec::from_iter(directories.iter().map(|directory| format!("./{directory}/")));
-                let mut arguments = vec!["--literal-pathspecs", "ls-tree", "-z", "--long", commit, "--"];
-                arguments.extend(paths.iter().map(String::as_str));
-                self.text(&arguments).await?
-            }
-        };
-        let files = entries(&listed).filter(|entry| entry.mode.starts_with("100"));
-        let owned = |Entry { path, object, size, .. }| ListedFile {
-            path: path.to_owned(),
-            object: object.to_owned(),
-            size,
-        };
-        Ok(files.map(owned).collect())
-    }
-
-    /// The texts of these files, in the same order.
-    pub async fn texts(&self, files: &[&ListedFile]) -> Result<Vec<String>, Error> {
-        let blobs = self.blobs(files.iter().map(|file| (file.object.as_str(), file.size)).collect()).await?;
-        Ok(blobs.iter().map(|blob| String::from_utf8_lossy(blob).into_owned()).collect())
     }
 
     /// The files that were added, deleted or renamed between two commits.

@@ -24,5 +24,5 @@ pub use cache::Wanted;
 pub use edits::{CommitScript, Edit, InvalidEdits, is_hash};
 pub use fetch::Access;
 pub use git::{Error, Mirror};
-pub use history::{ListedFile, LoggedCommit, MAX_LOGGED};
+pub use history::{LoggedCommit, MAX_LOGGED};
 pub use module_files::Unpublishable;

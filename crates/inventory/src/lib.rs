@@ -2,15 +2,11 @@
 //! one real object in several workspaces. No attribute value leaves this crate, except as a digest.
 
 mod components;
-mod declarations;
-mod handover;
 mod objects;
 mod query;
 mod resources;
 
 pub use components::Components;
-pub use declarations::Declarations;
-pub use handover::{Code, Handover};
 pub use objects::{Destroyed, Identity, PlannedObjects, is_unique};
 pub use query::{InvalidQuery, Query};
 pub use resources::{Applied, resources_after};

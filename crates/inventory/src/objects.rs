@@ -14,8 +14,8 @@ const WITHOUT_OBJECTS: [&str; 7] = ["terraform", "null", "random", "time", "tls"
 const QUALIFIED: [&str; 4] = ["arn:", "/subscriptions/", "projects/", "https://"];
 /// An ID with this many hexadecimal digits in a row, as in a UUID, was generated.
 const GENERATED_DIGITS: usize = 16;
-/// The attributes that tell objects with equal IDs apart. Kubernetes has its `uid` in `metadata`.
-const GLOBAL: [&str; 4] = ["arn", "self_link", "node_id", "uid"];
+/// The attributes that tell objects with equal IDs apart. So does a generated `uid`, which Kubernetes has in `metadata`.
+const GLOBAL: [&str; 3] = ["arn", "self_link", "node_id"];
 /// Further attributes in which a resource may have its own ID.
 const OWN: [&str; 3] = ["id", "name", "url"];
 const UNIQUE: char = 'u';
@@ -38,6 +38,11 @@ fn text(value: &RawValue) -> Option<String> {
     serde_json::from_str::<String>(value.get()).ok().filter(|text| !text.is_empty())
 }
 
+fn is_generated(id: &str) -> bool {
+    let mut numbers = id.split(|char: char| !char.is_ascii_hexdigit() && char != '-');
+    numbers.any(|number| number.replace('-', "").len() >= GENERATED_DIGITS)
+}
+
 fn is_qualified(id: &str) -> bool {
     QUALIFIED.iter().any(|start| id.starts_with(start))
 }
@@ -48,7 +53,7 @@ pub(crate) fn canonical(id: &str) -> String {
 }
 
 /// One name for a resource type and its aliases: `kubernetes_namespace` for `kubernetes_namespace_v1`.
-pub(crate) fn family(kind: &str) -> String {
+fn family(kind: &str) -> String {
     let is_version = |end: &str| end.starts_with(|char: char| char.is_ascii_digit()) && !end.contains('_');
     let stem = kind.rsplit_once("_v").filter(|(_, end)| is_version(end)).map_or(kind, |(stem, _)| stem);
     stem.replacen("aws_alb", "aws_lb", 1)
@@ -60,7 +65,15 @@ impl From<Attributes> for Identity {
             let metadata: Value = serde_json::from_str(attributes.get("metadata")?.get()).ok()?;
             metadata[0]["uid"].as_str().map(str::to_owned)
         };
-        let global = GLOBAL.iter().find_map(|name| text(attributes.get(*name)?)).or_else(of_metadata);
+        // Users choose the `uid` of a Grafana dashboard, and reuse it on each server.
+        let uid = || {
+            attributes
+                .get("uid")
+                .and_then(|uid| text(uid))
+                .or_else(of_metadata)
+                .filter(|uid| is_generated(uid))
+        };
+        let global = GLOBAL.iter().find_map(|name| text(attributes.get(*name)?)).or_else(uid);
         let own = attributes.get("id");
         let mut others = attributes.iter().filter(|(name, _)| !OWN.contains(&name.as_str()));
         let may_refer =
@@ -81,10 +94,7 @@ impl Identity {
     }
 
     fn is_unique(&self) -> bool {
-        let mut numbers = self.id.split(|char: char| !char.is_ascii_hexdigit() && char != '-');
-        !self.global.is_empty()
-            || is_qualified(&self.id)
-            || numbers.any(|number| number.replace('-', "").len() >= GENERATED_DIGITS)
+        !self.global.is_empty() || is_qualified(&self.id) || is_generated(&self.id)
     }
 
     /// Whether it identifies the object whatever its type. That of a part may be its parent's, and a policy can even have its ARN.
@@ -120,13 +130,6 @@ pub struct Destroyed {
     pub keys: Vec<String>,
     /// Its address, which may contain a secret.
     pub address: String,
-    pub(crate) family: String,
-    pub(crate) is_replaced: bool,
-    pub(crate) id: String,
-    /// The IDs that mean it in an import of any type.
-    pub(crate) global_ids: Vec<String>,
-    /// Its attributes that are text, of which the ID of an import may consist.
-    pub(crate) texts: Vec<String>,
 }
 
 /// The real objects that enter or leave with a plan.
@@ -144,7 +147,6 @@ impl PlannedObjects {
         let mut found = Self::default();
         for Transfer { address, kind, actions, is_imported, before } in transfers {
             let attributes: Attributes = serde_json::from_str(&before).unwrap_or_default();
-            let texts = attributes.values().filter_map(|value| text(value)).collect();
             let identity = Identity::from(attributes);
             let mut keys = identity.keys(scope, "managed", &kind);
             if is_imported {
@@ -154,20 +156,7 @@ impl PlannedObjects {
                 continue;
             }
             keys.extend(Identity::of_id(&identity.id).keys(scope, "managed", &kind));
-            let family = family(&kind);
-            let is_global = |id: &&String| identity.needs_no_type(&family) && Identity::of_id(id).is_unique();
-            let global_ids =
-                [&identity.id, &identity.global].into_iter().filter(is_global).cloned().collect();
-            let is_replaced = actions.len() > 1;
-            found.destroyed.push(Destroyed {
-                keys,
-                address,
-                family,
-                is_replaced,
-                id: identity.id,
-                global_ids,
-                texts,
-            });
+            found.destroyed.push(Destroyed { keys, address });
         }
         found
     }
@@ -203,7 +192,8 @@ pub(crate) mod tests {
         for (attributes, expected) in [
             (json!({ "id": "app" }), false),
             (json!({ "id": "app/arn:aws:iam::aws:policy/ReadOnly", "arn": "", "metadata": {} }), false),
-            (json!({ "id": "app", "metadata": [{ "uid": "1" }] }), true),
+            (json!({ "id": "app", "metadata": [{ "uid": UUID }] }), true),
+            (json!({ "id": "1:overview", "uid": "overview" }), false),
             (json!({ "id": "rtbassoc-0123456789abcdef0" }), true),
             (json!({ "id": UUID }), true),
             (json!({ "id": "projects/prod/topics/app" }), true),

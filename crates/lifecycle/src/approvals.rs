@@ -73,7 +73,7 @@ impl Confirmation {
     pub fn covers(&self, warning: &Reason) -> bool {
         match &self.seen {
             Some(seen) => seen.contains(&warning.key()),
-            None if matches!(warning, Reason::Flag(_) | Reason::UpstreamFlag(..)) => false,
+            None if matches!(warning, Reason::Paused { .. }) => false,
             None => !self.is_carried && !warning.is_new_input(),
         }
     }

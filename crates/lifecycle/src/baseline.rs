@@ -1,4 +1,4 @@
-//! Compares a plan's source, state and team values with the workspace's last known ones. A mismatch requires confirmation.
+//! Compares a plan's source, state and values with the workspace's last known ones. A mismatch requires confirmation.
 //!
 //! These types are stored as JSON, so later releases must be able to read them.
 
@@ -11,8 +11,9 @@ use crate::claims::Destruction;
 use crate::evidence::MergedPullRequest;
 use crate::fingerprints::describe_changes;
 pub use crate::fingerprints::{Fingerprints, Values};
-use crate::flag::{self, Flag};
 use crate::id::RunId;
+use crate::own_values::OwnValues;
+use crate::pause::PauseReason;
 use crate::revision::{Ancestry, Provenance, Verdicts};
 use crate::rollout::Rollout;
 use crate::team_values::{Shift, TeamValues};
@@ -68,6 +69,15 @@ pub struct Basis {
     /// What the plan did with the variables of its project's team.
     #[serde(skip_serializing_if = "TeamValues::is_unknown")]
     pub team_values: TeamValues,
+    /// What it did with the workspace's own values. Releases up to format 8 did not record that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub own_values: Option<OwnValues>,
+    /// For the plan of a push, trigger or schedule, the address of each object that it deletes or replaces, with secrets masked.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub deletions: Vec<String>,
+    /// Whether a newer commit had changed the workspace when its apply began.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_newer_commit: bool,
     /// The policy sets that have checked the plan. Releases up to format 5 did not record them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy_sets: Option<PolicySets>,
@@ -82,12 +92,10 @@ pub struct Basis {
     pub destruction: Destruction,
     /// The result of [`Baseline::hazard`] when the plan ended, for display.
     pub hazard: Option<Hazard>,
-    /// The workspace's flags when the plan ended. The plan shows them even after they have ended.
+    /// The reasons of the workspace's pause when the plan ended, and any that someone has resumed from since. The plan goes on
+    /// showing them, so that the end of a pause starts no apply.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub flags: Vec<Flag>,
-    /// The same for upstream workspaces.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub upstream_flags: Vec<flag::Upstream>,
+    pub pause: Vec<PauseReason>,
 }
 
 /// Policy sets by name or ID, each with the digest of its content if that is known.
@@ -111,7 +119,7 @@ pub enum Hazard {
     OlderState,
     #[error("the plan's state may also be that of another workspace")]
     SharedState,
-    #[error("the plan gets other values of the project's team, although no one has edited them")]
+    #[error("a value has stopped or started to be used, although no one has edited it")]
     TeamValuesChanged,
 }
 
@@ -142,6 +150,9 @@ pub struct Baseline {
     /// What the last accepted plan did with the variables of its project's team.
     #[serde(skip_serializing_if = "TeamValues::is_unknown")]
     pub team_values: TeamValues,
+    /// What it did with the workspace's own values.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub own_values: Option<OwnValues>,
     /// The runs that had started when the result of the last apply arrived. Their plans cannot reflect it.
     pub outdated_runs: Vec<RunId>,
     /// Which commit was accepted.
@@ -161,7 +172,7 @@ impl Baseline {
     /// The code that the infrastructure has, if that is known.
     pub fn applied_code(&self) -> Option<AppliedCode> {
         let proven = |revision: &str| AppliedCode { revision: Some(revision.to_owned()), seq: 0 };
-        self.applied.clone().or_else(|| self.rollout.doubts.proven().map(proven))
+        self.applied.clone().or_else(|| self.rollout.proven.as_deref().map(proven))
     }
 
     /// The first of [`Self::hazards`].
@@ -179,8 +190,8 @@ impl Baseline {
         });
         let is_unsettled = |pair| !self.separate_states.contains(pair);
         let is_shared = basis.is_some_and(|basis| basis.shared_with.keys().any(is_unsettled));
-        let team = basis.filter(|basis| self.has_team_shifts(basis)).map(|_| Hazard::TeamValuesChanged);
-        [source, state, is_shared.then_some(Hazard::SharedState), team].into_iter().flatten()
+        let values = basis.filter(|basis| !self.shifts(basis).is_empty()).map(|_| Hazard::TeamValuesChanged);
+        [source, state, is_shared.then_some(Hazard::SharedState), values].into_iter().flatten()
     }
 
     /// The team's values whose effect has changed without an edit since the last accepted plan, by name.
@@ -188,8 +199,16 @@ impl Baseline {
         if self.is_new() { BTreeSet::new() } else { found.shifts_since(&self.team_values) }
     }
 
-    fn has_team_shifts(&self, basis: &Basis) -> bool {
-        !self.team_shifts(&basis.team_values).is_empty()
+    /// The same for the workspace's own values.
+    pub fn own_shifts(&self, found: Option<&OwnValues>) -> Vec<(String, Shift)> {
+        let found = found.filter(|_| !self.is_new());
+        found.map(|found| found.shifts_since(self.own_values.as_ref())).unwrap_or_default()
+    }
+
+    fn shifts(&self, basis: &Basis) -> BTreeSet<(String, Shift)> {
+        let mut all = self.team_shifts(&basis.team_values);
+        all.extend(self.own_shifts(basis.own_values.as_ref()));
+        all
     }
 
     /// Whether there is no earlier plan to compare with, not even one of an earlier release.
@@ -205,7 +224,7 @@ impl Baseline {
             return Vec::from_iter(BTreeSet::from_iter(basis.shared_with.values().cloned()));
         }
         if hazard == Hazard::TeamValuesChanged {
-            return self.team_shifts(&basis.team_values).iter().map(|(name, shift)| shift.of(name)).collect();
+            return self.shifts(basis).iter().map(|(name, shift)| shift.of(name)).collect();
         }
         let described = self.changed(hazard, basis).filter_map(|(old, new)| {
             Some(describe_changes(self.fingerprints.values.get(old), basis.fingerprints.values.get(new)?))
@@ -249,14 +268,17 @@ impl Baseline {
     /// Records a plan of the whole configuration that was applied.
     pub fn accept(&mut self, basis: Option<&Basis>) {
         self.separate_states.extend(basis.iter().flat_map(|basis| basis.shared_with.keys().cloned()));
-        self.adopt_team_values(basis);
+        self.adopt_values(basis);
         self.adopt(basis);
     }
 
     /// A plan that has waited through an upgrade has no record, and leaves the inferred one in place.
-    fn adopt_team_values(&mut self, basis: Option<&Basis>) {
+    fn adopt_values(&mut self, basis: Option<&Basis>) {
         if let Some(basis) = basis.filter(|basis| !basis.team_values.is_unknown()) {
             self.team_values = basis.team_values.clone();
+        }
+        if let Some(own) = basis.and_then(|basis| basis.own_values.as_ref()) {
+            self.own_values = Some(own.clone());
         }
     }
 
@@ -272,9 +294,9 @@ impl Baseline {
 
     /// Like [`Self::accept`], for a plan without changes. No one has confirmed it, so it accepts no source or state that only a
     /// repository has chosen, and does not show that another workspace's state is separate. Nor does it accept a shift of a
-    /// team's value, which only later code may use.
+    /// value, which only later code may use.
     pub fn accept_empty(&mut self, basis: Option<&Basis>) {
-        self.adopt_team_values(basis.filter(|basis| !self.has_team_shifts(basis)));
+        self.adopt_values(basis.filter(|basis| self.shifts(basis).is_empty()));
         let is_changed = |hazard| matches!(hazard, Hazard::SourceChanged | Hazard::LocationChanged);
         if !(basis.is_some_and(|basis| basis.is_discovered && !basis.accepts_new_state)
             && self.hazards(basis).any(is_changed))
@@ -285,6 +307,9 @@ impl Baseline {
 
     /// Fills in unknown fields from a plan that has or creates resources, so that later changes are detected.
     pub fn initialize(&mut self, basis: &Basis) {
+        if self.is_new() {
+            self.own_values.clone_from(&basis.own_values);
+        }
         if self.team_values.is_unknown() && !basis.team_values.is_unknown() {
             self.team_values = TeamValues { is_inferred: !self.is_new(), ..basis.team_values.clone() };
         }

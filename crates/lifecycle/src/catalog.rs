@@ -142,24 +142,8 @@ catalog! {
             "Review the plan and its warnings, then use `signalbox run confirm {run}`.";
         Unapproved: "needs-approval", User, "an approval rule is not met",
             "Each approver uses `signalbox run confirm {run}`. If too few can approve, an owner must add people to the rule's teams, or a member of its `override_teams` uses `signalbox run override {run} needs-approval --reason TEXT`.";
-        Paused: "auto-apply-paused", User, "a user stopped or undid a change, or applied older code",
-            "If the plan still has the unwanted change, push a revert or a fix. Otherwise use `signalbox run confirm {run}`.";
-        Rejected: "rejected-commit", User, "a user stopped a change whose run here could not be discarded",
-            "Push a fix or a revert. To apply this code after all, use `signalbox run confirm {run}`.";
-        Undecided: "undecided-plan", User, "an earlier plan had a warning about its code, and no one decided on it",
-            "If the plan still has that change, and it is not wanted, push a revert. Otherwise use `signalbox run confirm {run}`.";
-        Hotfix: "hotfix", User, "the last apply had variables or code that the source lacks",
-            "Add the hotfix to the source. To revert it, use `signalbox run confirm {run}`.";
-        UpstreamFlag: "upstream-flagged", User, "a user stopped or undid a change in an upstream workspace, or replaced its state",
-            "If the plan has or reads that change, use `signalbox run discard {run}`. Otherwise use `signalbox run confirm {run}`.";
-        Restored: "restored", User, "a backup was restored, or the database was adopted",
-            "Import what was applied after the backup, and start any later freeze again. If there was neither, use `signalbox run confirm {run}`.";
-        IncompleteApply: "incomplete-apply", User, "the last apply was incomplete",
-            "Import what that apply created. If the state has it all, use `signalbox run confirm {run}`.";
-        PartialChange: "partial-change", User, "a change of source or state was only partly applied",
-            "Check the plan against both the old and the new resources, then use `signalbox run confirm {run}`.";
-        StateReplaced: "state-replaced", User, "a user pushed, rolled back or repaired the state",
-            "Make the code match the state. If the plan duplicates and destroys nothing, use `signalbox run confirm {run}`.";
+        Paused: "auto-apply-paused", User, "auto-apply is paused",
+            "Review the plan, then use `signalbox run confirm {run}`. Applying a plan without options ends the pause, as does `signalbox workspace resume {workspace}`.";
         SourceChanged: "source-changed", User, "the source, working directory or variable files changed",
             "If the change is intended, use `signalbox run confirm {run}`. Otherwise restore the setting, and use `signalbox run replan {run}`.";
         LocationChanged: "location-changed", User, "the backend or Terraform workspace changed",
@@ -174,20 +158,18 @@ catalog! {
             "Discard the run, and give each workspace its own state. If the states are separate, as after copying one, use `signalbox run confirm {run}`.";
         Claimed: "destroys-claimed-resource", User, "the plan destroys a resource that another workspace manages or takes over",
             "To keep the resource, push a `removed` block with `destroy = false`, and import it in the other workspace. To destroy it, use `signalbox run confirm {run}`.";
-        TeamValuesChanged: "team-values-changed", User, "a team's value stopped or started to apply, although no one edited it",
-            "If that is intended, use `signalbox run confirm {run}`. Otherwise correct the config file or the variable, and use `signalbox run replan {run}`.";
+        TeamValuesChanged: "team-values-changed", User, "a value stopped or started to be used, although no one edited it",
+            "If that is intended, use `signalbox run confirm {run}`. Otherwise correct the code, the config file or the variable, and use `signalbox run replan {run}`.";
         FirstPlan: "first-plan", User, "no plan of the workspace was empty or confirmed yet",
             "Check that the plan matches the existing infrastructure, then use `signalbox run confirm {run}`.";
-        UpstreamDoubt: "upstream-not-applied", User, "an upstream workspace rejected this code, or failed on it",
-            "Use `signalbox run discard {run}`, and run code that has succeeded upstream. To apply this code after all, use `signalbox run confirm {run}`.";
         NewExternalState: "new-external-state", User, "the first plan found no resources in an external backend",
             "Check the backend's state key. If the workspace is new, use `signalbox run confirm {run}`.";
         NotReviewed: "not-reviewed", User, "the plan matches no merged pull request's plan",
             "Review the plan, then use `signalbox run confirm {run}`.";
         Destroys: "destroys-everything", User, "the plan destroys every resource",
             "If that is intended, use `signalbox run confirm {run}`. Otherwise discard the run.";
-        UnreviewedDestruction: "unreviewed-destruction", User, "a triggered or scheduled plan destroys resources, and `auto_apply_reviewed` is set",
-            "Review the plan, then use `signalbox run confirm {run}`.";
+        UnreviewedDestruction: "unreviewed-destruction", User, "the plan deletes or replaces a resource, and no one has reviewed that",
+            "Review the plan, then use `signalbox run confirm {run}`. List resources that are replaced routinely in `auto_apply_deletes`.";
         Dependents: "dependents-have-resources", User, "workspaces that depend on this one still have resources",
             "Destroy them first, or all in one command. To go ahead, use `signalbox run confirm {run}`.";
         Rollback: "rollback-commit", User, "the commit is a rollback to older code, or an undo has side effects",

@@ -20,13 +20,7 @@ pub enum Ground {
     Manages,
     /// Its plan imports the object.
     Imports,
-    /// Code that it has not applied yet has an `import` block that may mean the object.
-    ImportBlock,
-    /// The object's block has moved to its code.
-    MovedBlock,
-    /// Its code could not be read.
-    Unchecked,
-    /// The plan is of an earlier release, which looked for no claims.
+    /// The plan is of an earlier release, which found claims in another way, or not at all.
     BeforeUpgrade,
 }
 
@@ -35,7 +29,7 @@ pub enum Ground {
 pub struct Claim {
     /// Why it may need them.
     pub ground: Ground,
-    /// `None` for a root that has no workspace yet.
+    /// `None` if it is not known.
     pub workspace: Option<WorkspaceId>,
     /// Their addresses in the plan, with secrets masked.
     pub addresses: Vec<String>,
@@ -44,20 +38,12 @@ pub struct Claim {
 impl Claim {
     /// The warning, phrased to follow "because". `name` is that of the other workspace.
     pub fn warning(&self, name: &str) -> String {
-        let other = match self.workspace {
-            None => "another root".to_owned(),
-            Some(_) if name == HIDDEN => "another workspace".to_owned(),
-            Some(_) => format!("workspace {name}"),
-        };
+        let other = if name == HIDDEN { "another workspace".to_owned() } else { format!("workspace {name}") };
         let claim = match self.ground {
             Ground::Manages => format!("which {other} also manages"),
             Ground::Imports => format!("which {other} imports"),
-            Ground::ImportBlock => format!("for which {other} has a new import block"),
-            Ground::MovedBlock => format!("whose code has moved to {other}"),
-            Ground::Unchecked => format!("and the repository could not be searched for an import in {other}"),
             Ground::BeforeUpgrade => {
-                return "the plan destroys resources, and was made before Signalbox checked whether other workspaces need them"
-                    .to_owned();
+                return "the plan destroys resources that other workspaces may need, and was made before an upgrade".to_owned();
             }
         };
         let addresses = text::some_listed(&self.addresses, MAX_LISTED, "and");
@@ -96,12 +82,8 @@ impl Destruction {
     }
 
     /// Adds a claim to those of these objects that the plan destroys, unless the workspace already has one.
-    pub fn claim<'k>(
-        &mut self,
-        ground: Ground,
-        workspace: Option<WorkspaceId>,
-        keys: impl IntoIterator<Item = &'k str>,
-    ) {
+    fn claim<'k>(&mut self, ground: Ground, workspace: WorkspaceId, keys: impl IntoIterator<Item = &'k str>) {
+        let workspace = Some(workspace);
         let mut addresses = BTreeSet::from_iter(keys.into_iter().filter_map(|key| self.objects.get(key)));
         for earlier in self.claims.iter().filter(|claim| claim.workspace == workspace) {
             for address in &earlier.addresses {
@@ -116,11 +98,13 @@ impl Destruction {
 
     /// Adds the claims of other workspaces' imports that are unfinished, or were planned after this run was queued.
     pub fn add_imports(&mut self, own: WorkspaceId, queued_at: Timestamp, imports: &[Import]) {
-        for import in imports.iter().filter(|one| one.workspace != own) {
-            if import.is_unfinished || import.at >= queued_at {
-                let keys = import.objects.iter().map(String::as_str);
-                self.claim(Ground::Imports, Some(import.workspace), keys);
-            }
+        self.add_related(own, imports.iter().filter(|one| one.is_unfinished || one.at >= queued_at));
+    }
+
+    /// Adds the claims of these imports of other workspaces, whatever has become of their runs.
+    pub fn add_related<'i>(&mut self, own: WorkspaceId, imports: impl IntoIterator<Item = &'i Import>) {
+        for import in imports.into_iter().filter(|one| one.workspace != own) {
+            self.claim(Ground::Imports, import.workspace, import.objects.iter().map(String::as_str));
         }
     }
 
@@ -142,7 +126,7 @@ impl Destruction {
         let shared = Vec::from_iter(
             keys.into_iter().filter(|key| other != own && (is_unique(key) || was_imported(key))),
         );
-        self.claim(Ground::Manages, Some(other), shared);
+        self.claim(Ground::Manages, other, shared);
     }
 }
 
@@ -216,11 +200,11 @@ mod tests {
     fn workspace_claims_each_object_once() {
         let [_, storage, _] = workspaces();
         let mut plan = destruction();
-        plan.claim(Ground::ImportBlock, Some(storage), ["unique"]);
-        plan.claim(Ground::Imports, Some(storage), ["unique", "name"]);
-        plan.claim(Ground::Manages, Some(storage), ["name"]);
+        plan.claim(Ground::Manages, storage, ["unique"]);
+        plan.claim(Ground::Imports, storage, ["unique", "name"]);
+        plan.claim(Ground::Manages, storage, ["name"]);
         let expected = [
-            "the plan destroys bucket.logs, for which workspace storage has a new import block",
+            "the plan destroys bucket.logs, which workspace storage also manages",
             "the plan destroys role.app, which workspace storage imports",
         ];
         assert_eq!(warnings(&plan), expected);

@@ -5,9 +5,9 @@ use std::fmt;
 use crate::Refresh;
 use crate::baseline::{Basis, Hazard};
 use crate::catalog::ReasonKind;
-use crate::claims::{Claim, Ground};
-use crate::doubts::{Setback, Suspicion};
-use crate::flag::Flag;
+use crate::claims::Claim;
+use crate::deletions::Unlisted;
+use crate::pause::PauseReason;
 use crate::requirement::Tally;
 use crate::revision::Objection;
 
@@ -24,20 +24,22 @@ pub enum Reason {
     /// With the principal, and the cause.
     Lapsed(String, String),
     Unapproved(Box<Tally>),
-    Flag(Box<Flag>),
-    /// With the upstream workspace's name.
-    UpstreamFlag(String, Box<Flag>),
+    Paused {
+        reason: Box<PauseReason>,
+        /// For a copy, the name of its upstream workspace, if the reader may know it.
+        origin: Option<String>,
+        /// Whether the workspace no longer has the reason.
+        has_ended: bool,
+    },
     /// With the old and new values of the settings that cause it.
     Hazard(Hazard, Vec<String>),
     /// With the other workspace's name.
     Claimed(String, Box<Claim>),
     FirstPlan,
-    /// With the upstream workspace's name.
-    UpstreamDoubt(String, Suspicion),
     NewExternalState,
     NotReviewed,
     Destroys,
-    UnreviewedDestruction,
+    UnreviewedDestruction(Unlisted),
     /// With their names.
     Dependents(Vec<String>),
     Commit(Objection),
@@ -85,14 +87,6 @@ impl ReasonKind {
             | Self::Lapsed
             | Self::Unapproved => Force::Unauthorized,
             Self::Paused
-            | Self::Rejected
-            | Self::Undecided
-            | Self::Hotfix
-            | Self::UpstreamFlag
-            | Self::Restored
-            | Self::IncompleteApply
-            | Self::PartialChange
-            | Self::StateReplaced
             | Self::SourceChanged
             | Self::LocationChanged
             | Self::EmptyState
@@ -102,7 +96,6 @@ impl ReasonKind {
             | Self::Claimed
             | Self::TeamValuesChanged
             | Self::FirstPlan
-            | Self::UpstreamDoubt
             | Self::NewerCommit
             | Self::FreezeLifted
             | Self::VariablesChanged => Force::Always,
@@ -130,8 +123,7 @@ impl Reason {
             Self::NoPermission | Self::CreatorDistrusted => ReasonKind::NoPermission,
             Self::WasWithheld => ReasonKind::WasWithheld,
             Self::Unapproved(_) => ReasonKind::Unapproved,
-            Self::Flag(flag) => flag.kind.reason(),
-            Self::UpstreamFlag(..) => ReasonKind::UpstreamFlag,
+            Self::Paused { .. } => ReasonKind::Paused,
             Self::Hazard(Hazard::SourceChanged, _) => ReasonKind::SourceChanged,
             Self::Hazard(Hazard::LocationChanged, _) => ReasonKind::LocationChanged,
             Self::Hazard(Hazard::EmptyState, _) => ReasonKind::EmptyState,
@@ -144,8 +136,7 @@ impl Reason {
             Self::NewExternalState => ReasonKind::NewExternalState,
             Self::NotReviewed => ReasonKind::NotReviewed,
             Self::Destroys => ReasonKind::Destroys,
-            Self::UpstreamDoubt(..) => ReasonKind::UpstreamDoubt,
-            Self::UnreviewedDestruction => ReasonKind::UnreviewedDestruction,
+            Self::UnreviewedDestruction(_) => ReasonKind::UnreviewedDestruction,
             Self::Dependents(_) => ReasonKind::Dependents,
             Self::Commit(Objection::Rollback) | Self::AlsoUndoes(_) | Self::CreatesAgain(_) => {
                 ReasonKind::Rollback
@@ -167,12 +158,15 @@ impl Reason {
         !matches!(self.kind().force(), Force::Unauthorized)
     }
 
+    /// The warning of a current reason for a pause, which names no other workspace.
+    pub fn paused(reason: &PauseReason) -> Self {
+        Self::Paused { reason: Box::new(reason.clone()), origin: None, has_ended: false }
+    }
+
     /// Identifies a warning in a stored confirmation. It is the same for every viewer.
     pub fn key(&self) -> String {
         let subject = match self {
-            Self::Flag(flag) => return flag.key(),
-            Self::UpstreamFlag(_, flag) => flag.key(),
-            Self::UpstreamDoubt(_, Suspicion { run, .. }) => run.to_string(),
+            Self::Paused { reason, .. } => return reason.key.clone(),
             Self::Claimed(_, claim) => claim.addresses.join(" "),
             Self::NewerCommit(sha) => sha.clone(),
             Self::VariablesChanged(names) | Self::FreezeLifted(names) | Self::AlsoUndoes(names) => {
@@ -186,58 +180,19 @@ impl Reason {
     /// Its text for a timeline, whose readers may not be allowed to see other workspaces.
     pub fn for_any_reader(&self) -> String {
         match self {
-            Self::UpstreamFlag(..) | Self::UpstreamDoubt(..) | Self::Dependents(_) | Self::Claimed(..) => {
-                self.kind().description().summary.to_owned()
-            }
+            Self::Paused { reason, has_ended, .. } => paused(reason, None, *has_ended),
+            Self::Dependents(_) | Self::Claimed(..) => self.kind().description().summary.to_owned(),
             _ => self.to_string(),
         }
     }
 
-    /// Whether the warning concerns changes that a later plan would still make, but no longer warn of.
-    pub const fn is_about_changes(&self) -> bool {
-        match self {
-            Self::Destroys
-            | Self::NotReviewed
-            | Self::UnreviewedDestruction
-            | Self::UpstreamDoubt(..)
-            | Self::UpstreamFlag(..)
-            | Self::Commit(Objection::Rollback | Objection::Unreviewed) => true,
-            // Once the other workspace has applied the block, only its history shows where that came from.
-            Self::Claimed(_, claim) => matches!(claim.ground, Ground::MovedBlock),
-            // These say nothing about the changes.
-            Self::Off
-            | Self::SavedPlan
-            | Self::NoPermission
-            | Self::CreatorDistrusted
-            | Self::WasWithheld
-            | Self::Lapsed(..)
-            | Self::Unapproved(_)
-            | Self::NewerCommit(_)
-            | Self::VariablesChanged(_)
-            | Self::FreezeLifted(_)
-            | Self::Commit(Objection::Unverified | Objection::Superseded)
-            | Self::DiffersFromReview { .. } => false,
-            // A later plan has these again, for as long as they hold.
-            Self::Flag(_)
-            | Self::Hazard(..)
-            | Self::FirstPlan
-            | Self::NewExternalState
-            | Self::Dependents(_)
-            | Self::NotAccepted
-            | Self::RejectedUpload
-            | Self::AlsoUndoes(_)
-            | Self::CreatesAgain(_) => false,
-        }
-    }
-
-    /// Whether it is a flag or a claim that arose after the plan with this basis had ended.
+    /// Whether it is a pause or a claim that arose after the plan with this basis had ended.
     pub fn arose_since(&self, basis: &Basis) -> bool {
-        if let Self::Claimed(_, claim) = self {
-            return !basis.destruction.claims.contains(claim);
+        match self {
+            Self::Claimed(_, claim) => !basis.destruction.claims.contains(claim),
+            Self::Paused { reason, .. } => basis.pause.iter().all(|known| known.key != reason.key),
+            _ => false,
         }
-        let (Self::Flag(flag) | Self::UpstreamFlag(_, flag)) = self else { return false };
-        let mut known = basis.flags.iter().chain(basis.upstream_flags.iter().map(|upstream| &upstream.flag));
-        !known.any(|old| old.key() == flag.key())
     }
 
     /// Whether the warning would be gone from a new run, because that has the current code and variables.
@@ -251,6 +206,12 @@ impl Reason {
     }
 }
 
+fn paused(reason: &PauseReason, origin: Option<&str>, has_ended: bool) -> String {
+    let start =
+        if has_ended { "auto-apply was paused while this plan waited" } else { "auto-apply is paused" };
+    format!("{start}: {}", reason.words(origin))
+}
+
 impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -260,8 +221,7 @@ impl fmt::Display for Reason {
             Self::CreatorDistrusted => "the user who queued the run has since been suspended, or had a token revoked",
             Self::WasWithheld => "the plan could not be auto-applied when it finished",
             Self::Unapproved(tally) => return tally.fmt(f),
-            Self::Flag(flag) => return f.write_str(&flag.warning()),
-            Self::UpstreamFlag(workspace, flag) => return f.write_str(&flag.warning_downstream_of(workspace)),
+            Self::Paused { reason, origin, has_ended } => return f.write_str(&paused(reason, origin.as_deref(), *has_ended)),
             Self::Hazard(hazard, changes) if changes.is_empty() => return hazard.fmt(f),
             Self::Hazard(hazard, changes) => return write!(f, "{hazard} ({})", changes.join("; ")),
             Self::Claimed(workspace, claim) => return f.write_str(&claim.warning(workspace)),
@@ -271,11 +231,7 @@ impl fmt::Display for Reason {
             }
             Self::NotReviewed => "the plan does not match the plan of a merged pull request",
             Self::Destroys => "the plan destroys every resource",
-            Self::UpstreamDoubt(workspace, Suspicion { run, setback, .. }) => {
-                let verb = match setback { Setback::Skipped => "skipped", Setback::Failed => "did not succeed with", Setback::Rejected => "rejected" };
-                return write!(f, "upstream workspace {workspace} {verb} this code in {run}");
-            }
-            Self::UnreviewedDestruction => "the plan destroys resources, and no one has reviewed it (auto_apply_reviewed)",
+            Self::UnreviewedDestruction(unlisted) => return unlisted.fmt(f),
             Self::Dependents(names) => {
                 return write!(f, "workspaces that depend on this one still have resources: {}", names.join(", "));
             }

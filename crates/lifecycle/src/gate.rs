@@ -8,8 +8,8 @@ use crate::baseline::{Baseline, Basis};
 use crate::confirmation::Reason;
 use crate::consent::Decision;
 use crate::controls::{Controls, Freeze};
-use crate::flag::{Flag, Planned};
 use crate::id::{RunId, StateVersionId};
+use crate::pause::{PauseReason, RunProfile};
 
 /// The authorization for an apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,8 +29,8 @@ pub struct Plan<'a> {
     pub state: Option<StateVersionId>,
     /// `None` for a plan of an earlier release.
     pub basis: Option<&'a Basis>,
-    /// What flags depend on.
-    pub planned: &'a Planned,
+    /// What pauses depend on.
+    pub profile: &'a RunProfile,
     /// The name of a workspace whose outputs have changed since the plan read them.
     pub changed_input: Option<&'a str>,
     /// The authorization.
@@ -48,8 +48,8 @@ pub struct Workspace<'a> {
     pub baseline: &'a Baseline,
     /// The lock reason, if the workspace is locked.
     pub lock: Option<&'a str>,
-    /// Its flags.
-    pub flags: &'a [Flag],
+    /// The reasons of its pause.
+    pub pause: &'a [PauseReason],
     /// The rules that match the plan, and the freezes.
     pub controls: &'a Controls,
 }
@@ -123,7 +123,8 @@ pub fn check(plan: Plan<'_>, workspace: Workspace<'_>) -> Result<Permit, Denied>
         return Err(Denied::Frozen(Box::new(freeze.clone())));
     }
     // The consent was judged before this transaction, so the stored conditions are checked again.
-    let mut warnings = stored_reasons(workspace.flags, workspace.baseline, plan.basis, plan.planned);
+    let mut warnings = of_pause(workspace.pause, plan.basis, plan.profile)
+        .chain(of_baseline(workspace.baseline, plan.basis));
     let confirmations = &plan.approvals.confirmations;
     let uncovered = match plan.approval {
         // Releases up to format 4 recorded no confirmations.
@@ -135,24 +136,34 @@ pub fn check(plan: Plan<'_>, workspace: Workspace<'_>) -> Result<Permit, Denied>
     uncovered.map_or(Ok(Permit(plan.run)), |reason| Err(Denied::Unconfirmed(reason)))
 }
 
-/// The reasons for confirmation that follow from the workspace's stored record alone.
-pub(crate) fn stored_reasons<'a>(
-    flags: &'a [Flag],
+/// The reasons of the workspace's pause that hold the plan, and then those that have ended while it waited.
+pub(crate) fn of_pause<'a>(
+    current: &'a [PauseReason],
+    basis: Option<&'a Basis>,
+    profile: &'a RunProfile,
+) -> impl Iterator<Item = Reason> + 'a {
+    let made_under = basis.into_iter().flat_map(|basis| &basis.pause);
+    let ended = made_under.filter(|old| current.iter().all(|reason| reason.key != old.key));
+    let all = current.iter().map(|reason| (reason, false)).chain(ended.map(|reason| (reason, true)));
+    all.filter(|(reason, _)| reason.holds(profile)).map(|(reason, has_ended)| Reason::Paused {
+        reason: Box::new(reason.clone()),
+        origin: None,
+        has_ended,
+    })
+}
+
+/// The ways in which the plan may be for the wrong thing.
+pub(crate) fn of_baseline<'a>(
     baseline: &'a Baseline,
     basis: Option<&'a Basis>,
-    planned: &'a Planned,
 ) -> impl Iterator<Item = Reason> + 'a {
     let mut hazards: Vec<_> = baseline.hazards(basis).collect();
     // The plan was made under this hazard, even if a later run has cleared it.
     let cleared = basis.and_then(|basis| basis.hazard).filter(|hazard| !hazards.contains(hazard));
     hazards.extend(cleared);
-    let described = hazards.into_iter().map(move |hazard| {
+    hazards.into_iter().map(move |hazard| {
         Reason::Hazard(hazard, basis.map(|basis| baseline.changes(hazard, basis)).unwrap_or_default())
-    });
-    let made_under = basis.into_iter().flat_map(|basis| &basis.flags);
-    let ended = made_under.filter(|old| flags.iter().all(|flag| flag.key() != old.key()));
-    let holding = flags.iter().chain(ended).filter(|flag| flag.holds(planned));
-    holding.cloned().map(Box::new).map(Reason::Flag).chain(described)
+    })
 }
 
 #[cfg(test)]
@@ -167,10 +178,10 @@ mod tests {
             state: None,
             baseline: &Baseline::default(),
             lock: None,
-            flags: &[],
+            pause: &[],
             controls: &Controls::default(),
         };
-        let stopped = [Flag::new(crate::flag::Kind::Stopped, "bob", jiff::Timestamp::MIN)];
+        let paused = [PauseReason::of_request("bob", jiff::Timestamp::MIN, "")];
         let outdated = Baseline { outdated_runs: vec![run], ..Baseline::default() };
         let (off, approvals) = (Decision::OFF, &Approvals::default());
         let frozen = Controls { freezes: vec![Freeze::default()], ..Controls::default() };
@@ -178,7 +189,7 @@ mod tests {
         let unapproved = Controls { requirements: vec![rule], ..Controls::default() };
         for (workspace, expected) in [
             (clean, [true, true, false]),
-            (Workspace { flags: &stopped, ..clean }, [true, false, false]),
+            (Workspace { pause: &paused, ..clean }, [true, false, false]),
             (Workspace { baseline: &outdated, ..clean }, [false; 3]),
             (Workspace { state: Some(run.sibling()), ..clean }, [false; 3]),
             (Workspace { lock: Some(""), ..clean }, [false; 3]),
@@ -198,7 +209,7 @@ mod tests {
                         run,
                         state: None,
                         basis: None,
-                        planned: &Planned::default(),
+                        profile: &RunProfile::default(),
                         changed_input: None,
                         approval,
                         approvals,

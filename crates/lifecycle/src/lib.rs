@@ -18,7 +18,7 @@
 //!   through the same code path.
 //! * [`readiness`] returns everything that a run waits for, as listed in the [`catalog`]. It builds on [`queue`], which
 //!   orders the runs of a workspace, and [`slots`], which limits concurrent executions.
-//! * [`gate`] decides whether an apply may start, given its plan and the workspace's [`baseline`] and [`flag`]s.
+//! * [`gate`] decides whether an apply may start, given its plan and the workspace's [`baseline`] and [`pause`].
 //! * [`access`] defines permissions.
 //! * [`PlanOptions`] defines a run's `terraform plan` modes.
 //! * [`wire`] maps states to the status strings of the Terraform Enterprise API.
@@ -44,14 +44,13 @@ pub mod confirmation;
 pub mod consent;
 pub mod controls;
 mod counts;
-pub mod doubts;
+pub mod deletions;
 mod event;
 pub mod evidence;
 pub mod extra_arguments;
 mod facts;
 mod failure;
 mod fingerprints;
-pub mod flag;
 pub mod gate;
 pub mod history;
 pub mod hook;
@@ -66,6 +65,8 @@ pub mod obstacle;
 pub mod option_kinds;
 mod option_table;
 pub mod org_queue;
+pub mod own_values;
+pub mod pause;
 mod plan_facts;
 mod plan_options;
 mod progress;

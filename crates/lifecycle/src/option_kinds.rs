@@ -50,6 +50,24 @@ impl Kind for Files {
     }
 }
 
+/// Patterns of resource addresses. An empty list says that none is wanted.
+pub struct Addresses;
+
+impl Kind for Addresses {
+    const NAME: &str = "up to 100 patterns";
+    type Value = Option<Vec<String>>;
+    type Input = Vec<String>;
+    type Output = Option<Vec<String>>;
+
+    fn parse(input: Vec<String>) -> Result<Self::Value, String> {
+        check_all(input.iter(), check_address_pattern).map(|()| Some(input))
+    }
+
+    fn render(value: Self::Value) -> Self::Output {
+        value
+    }
+}
+
 /// The name of a Terraform CLI workspace.
 pub struct WorkspaceName;
 
@@ -162,6 +180,21 @@ pub fn check_file(path: &str) -> Result<(), InvalidOption> {
         problem,
         fix: "use a path relative to the working directory, such as \"env/prod.tfvars\"",
     })
+}
+
+/// Validates a pattern in `auto_apply_deletes`.
+///
+/// # Errors
+/// [`InvalidOption`] if the value is invalid.
+pub fn check_address_pattern(pattern: &str) -> Result<(), InvalidOption> {
+    let problem = match pattern {
+        _ if pattern.is_empty() => "the pattern is empty",
+        _ if pattern.trim() != pattern => "the pattern starts or ends with a space",
+        _ if pattern.len() > MAX_PATH => "the pattern is longer than 1024 bytes",
+        _ if pattern.contains(char::is_control) => "the pattern contains a control character",
+        _ => return Ok(()),
+    };
+    Err(InvalidOption { problem, fix: "use a resource's address, in which `*` stands for any text" })
 }
 
 /// Validates the name of a Terraform CLI workspace.

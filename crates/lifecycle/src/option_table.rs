@@ -24,7 +24,9 @@ macro_rules! workspace_options {
             /// `-lock-timeout` for plan and apply, such as `30s`.
             lock_timeout: Timeout { example: "\"30s\"", default: "the engine's" }
             /// Whether nothing is auto-applied until one plan was empty or confirmed.
-            confirm_first_plan: Choice { example: "true", default: "only pushes, triggers and schedules wait; [`true` with `discover`](../guides/discovery.md#what-a-commit-does)" }
+            confirm_first_plan: Choice { example: "true", default: "only pushes, triggers and schedules wait, unless their plan matches a merged pull request's" }
+            /// Address patterns of the resources that a push, trigger or schedule may delete or replace without a review.
+            auto_apply_deletes: Addresses { example: "[\"aws_ecs_task_definition.*\"]", default: "[none](../guides/auto-apply.md)" }
         }
     };
 }

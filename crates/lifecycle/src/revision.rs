@@ -17,6 +17,15 @@ pub struct Revision {
     pub arrival: Arrival,
 }
 
+/// The code of a run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Code {
+    /// The hash of the run's revision, or of its commit if the revision is unknown.
+    pub revision: String,
+    /// The hash of its commit.
+    pub commit: String,
+}
+
 /// How a revision became current.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -40,7 +49,7 @@ pub enum Ancestry {
 }
 
 /// How a plan's code relates to its workspace's source. This is stored with the plan.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Provenance {
     /// It was current when the run was queued.

@@ -6,7 +6,6 @@
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use crate::doubts::Doubts;
 use crate::id::{ChangeId, RunId};
 
 const MAX_FAILURES: usize = 16;
@@ -107,8 +106,9 @@ pub struct Rollout {
     /// When the outputs last changed, which also identifies their version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outputs_changed_at: Option<Timestamp>,
-    /// The revisions that did not succeed.
-    pub doubts: Doubts,
+    /// The revision that succeeded last, with its hooks. An upload has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub proven: Option<String>,
 }
 
 /// The other workspace's run that a pending run waits for.

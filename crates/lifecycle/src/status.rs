@@ -1,14 +1,14 @@
 //! The one answer to "how is this workspace?". Lists, counts, pages, the CLI and the API all print it.
 //!
-//! It follows from the workspace's [flags](crate::flag), its branch, and its conditions. A condition, such as a failed plan, needs
+//! It follows from the workspace's [pause](crate::pause), its branch, and its conditions. A condition, such as a failed plan, needs
 //! attention but holds nothing, because the fix is usually the next push.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::branch;
-use crate::flag::{Concern, Flag};
 use crate::id::RunId;
+use crate::pause::{PauseReason, Scope};
 
 /// Something to report about a workspace.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,7 +18,12 @@ pub enum Finding {
     /// It was removed, and still has resources.
     Orphaned,
     /// Its plans wait for a person.
-    Flag(Flag),
+    Paused {
+        /// Why.
+        reason: PauseReason,
+        /// Whether the pause keeps something from being applied, or will.
+        needs_attention: bool,
+    },
     /// This apply failed or was canceled midway, and no run of the whole configuration has succeeded since.
     PartlyApplied(RunId),
     /// An `after_apply` hook of this run failed.
@@ -44,9 +49,11 @@ pub enum Finding {
 /// What a workspace's status is derived from.
 #[derive(Debug, Clone, Default)]
 pub struct Facts {
-    /// Its flags, oldest first.
-    pub flags: Vec<Flag>,
-    /// Every finding but those of the flags and the branch.
+    /// The reasons of its pause, oldest first.
+    pub pause: Vec<PauseReason>,
+    /// Whether a setting would otherwise auto-apply its plans.
+    pub auto_applies: bool,
+    /// Every finding but those of the pause and the branch.
     pub conditions: Vec<Finding>,
     /// Set if it watches a repository, and it is known what it has applied.
     pub branch: Option<branch::Status>,
@@ -60,13 +67,12 @@ pub struct Facts {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Summary {
-    /// It has no flag and no condition, and its code is applied.
+    /// It is not paused, it has no condition, and its code is applied.
     UpToDate,
     /// A commit, or the last plan, is not applied.
     Behind,
-    /// It has a flag, which pauses auto-apply.
-    #[serde(rename = "paused")]
-    Flagged,
+    /// Its plans wait for a person.
+    Paused,
     /// An apply failed or was canceled midway, and no run of the whole configuration has succeeded since.
     PartlyApplied,
     /// An `after_apply` hook failed, and none has passed since.
@@ -99,18 +105,19 @@ pub struct Status {
 }
 
 /// Derives a workspace's status.
-pub fn of(Facts { flags, conditions, branch, has_succeeded, is_busy }: Facts) -> Status {
+pub fn of(Facts { pause, auto_applies, conditions, branch, has_succeeded, is_busy }: Facts) -> Status {
     let is_destroyed = conditions.iter().any(|finding| matches!(finding, Finding::Destroyed(_)));
     let mut findings = conditions;
-    findings.extend(flags.into_iter().rev().map(Finding::Flag));
+    let is_behind = matches!(branch, Some(branch::Status::Behind(_))) && !is_destroyed;
+    for reason in pause.into_iter().rev() {
+        let needs_attention = (auto_applies || is_behind) && reason.scope != Scope::Others;
+        findings.push(Finding::Paused { reason, needs_attention });
+    }
     if let Some(branch::Status::Behind(commit)) = &branch {
         findings.push(Finding::Behind(commit.clone()));
     }
-    findings.retain(|finding| match finding {
-        Finding::Behind(_) | Finding::HookFailed(_) => !is_destroyed,
-        Finding::Flag(flag) => !is_destroyed || flag.kind.concern() == Concern::State,
-        _ => true,
-    });
+    findings
+        .retain(|finding| !(is_destroyed && matches!(finding, Finding::Behind(_) | Finding::HookFailed(_))));
     findings.sort_by_key(Finding::rank);
     let (summary, remark) = match (findings.first(), branch) {
         (Some(worst), _) => (worst.summary(), worst.remark()),
@@ -129,7 +136,7 @@ impl Finding {
             Self::Destroyed(_) | Self::UnappliedPlan(_) => false,
             // The run says itself whether it needs someone.
             Self::Behind(_) => !is_busy,
-            Self::Flag(flag) => flag.kind.needs_attention(),
+            Self::Paused { needs_attention, .. } => *needs_attention,
             _ => true,
         }
     }
@@ -139,8 +146,8 @@ impl Finding {
             Self::Conflict | Self::Orphaned => 0,
             Self::PartlyApplied(_) => 1,
             Self::HookFailed(_) => 2,
-            Self::Flag(_) => 3,
-            Self::Destroyed(_) => 4,
+            Self::Destroyed(_) => 3,
+            Self::Paused { .. } => 4,
             Self::Behind(_) => 5,
             Self::PlanFailed(_) | Self::UnappliedPlan(_) => 6,
             Self::MissesPushes => 7,
@@ -153,7 +160,7 @@ impl Finding {
     pub const fn summary(&self) -> Summary {
         match self {
             Self::Conflict | Self::Orphaned => Summary::Blocked,
-            Self::Flag(_) => Summary::Flagged,
+            Self::Paused { .. } => Summary::Paused,
             Self::PartlyApplied(_) => Summary::PartlyApplied,
             Self::HookFailed(_) => Summary::HookFailed,
             Self::Destroyed(_) => Summary::Destroyed,
@@ -168,7 +175,7 @@ impl Finding {
     /// A few words that follow the summary.
     pub fn remark(&self) -> String {
         match self {
-            Self::Flag(flag) => return flag.to_string(),
+            Self::Paused { reason, .. } => return reason.to_string(),
             Self::Behind(commit) => return format!("{commit:.10} is not applied"),
             Self::Conflict => "by a conflict in the config file",
             Self::Orphaned => "removed, but it still has resources",
@@ -188,7 +195,7 @@ impl Finding {
     /// What follows the workspace's name in a list. `None` if the list has a column for it.
     pub fn label(&self) -> Option<String> {
         let label = match self {
-            Self::Flag(flag) => return Some(flag.label()),
+            Self::Paused { reason, .. } => return Some(reason.label()),
             Self::Conflict => "blocked",
             Self::Orphaned => "removed",
             Self::PartlyApplied(_) => "partly applied",
@@ -216,7 +223,7 @@ impl Finding {
             | Self::Destroyed(run)
             | Self::Drift(run)
             | Self::UnappliedPlan(run) => Some(*run),
-            Self::Flag(Flag { run, .. }) | Self::DriftUnknown(run) => *run,
+            Self::Paused { reason: PauseReason { run, .. }, .. } | Self::DriftUnknown(run) => *run,
             Self::Conflict | Self::Orphaned | Self::Behind(_) | Self::MissesPushes | Self::MissesStatuses => {
                 None
             }
@@ -225,11 +232,12 @@ impl Finding {
 }
 
 impl Status {
-    /// The workspace's flags, newest first.
-    pub fn flags(&self) -> impl Iterator<Item = &Flag> {
-        self.findings
-            .iter()
-            .filter_map(|finding| if let Finding::Flag(flag) = finding { Some(flag) } else { None })
+    /// The reasons of the workspace's pause, newest first.
+    pub fn pause(&self) -> impl Iterator<Item = &PauseReason> {
+        self.findings.iter().filter_map(|finding| match finding {
+            Finding::Paused { reason, .. } => Some(reason),
+            _ => None,
+        })
     }
 }
 
@@ -239,7 +247,7 @@ impl Summary {
         match self {
             Self::UpToDate => "Up to date",
             Self::Behind => "Behind",
-            Self::Flagged => "Flagged",
+            Self::Paused => "Paused",
             Self::PartlyApplied => "Partly applied",
             Self::HookFailed => "Hook failed",
             Self::Destroyed => "Destroyed",
@@ -253,7 +261,6 @@ impl Summary {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::flag::Kind;
 
     fn applied() -> Facts {
         Facts { branch: Some(branch::Status::UpToDate), has_succeeded: true, ..Facts::default() }
@@ -262,13 +269,6 @@ mod tests {
     #[test]
     fn up_to_date_means_that_there_is_nothing_to_report() {
         assert_eq!(of(applied()).summary, Summary::UpToDate);
-        for kind in Kind::ALL {
-            let status = of(Facts { flags: vec![Flag::new(kind, "bob", jiff::Timestamp::MIN)], ..applied() });
-            assert_eq!(
-                (status.summary, status.needs_attention),
-                (Summary::Flagged, ![Kind::RoutineVariables, Kind::Destroyed].contains(&kind))
-            );
-        }
         for condition in [
             Finding::MissesPushes,
             Finding::Drift(RunId::generate()),
@@ -279,6 +279,24 @@ mod tests {
             assert!(status.summary != Summary::UpToDate && status.needs_attention);
         }
         assert_eq!(of(Facts::default()).summary, Summary::Unknown);
+    }
+
+    #[test]
+    fn pause_needs_attention_only_if_it_holds_something_and_is_no_users_own() {
+        let behind =
+            Facts { branch: Some(branch::Status::Behind("c0ffee".to_owned())), is_busy: true, ..applied() };
+        for scope in Scope::ALL {
+            let reason = PauseReason { scope, ..PauseReason::of_request("bob", jiff::Timestamp::MIN, "") };
+            for (facts, holds) in [
+                (applied(), false),
+                (Facts { auto_applies: true, ..applied() }, true),
+                (behind.clone(), true),
+            ] {
+                let status = of(Facts { pause: vec![reason.clone()], ..facts });
+                assert_eq!(status.summary, Summary::Paused);
+                assert_eq!(status.needs_attention, holds && scope != Scope::Others);
+            }
+        }
     }
 
     #[test]

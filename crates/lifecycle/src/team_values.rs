@@ -64,7 +64,7 @@ impl Effect {
     }
 }
 
-/// How a team's value has changed its effect.
+/// How a value has changed its effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Shift {
     /// See [`Effect::Overridden`].
@@ -79,6 +79,10 @@ pub enum Shift {
     BeneathFiles,
     /// See [`Effect::HiddenFromHooks`].
     HiddenFromHooks,
+    /// It is the [workspace's own](crate::own_values), and the code has lost its variable.
+    Undeclared,
+    /// The same, and the code has gained its variable.
+    Declared,
 }
 
 impl Shift {
@@ -96,6 +100,8 @@ impl Shift {
             Self::Joined => "now applies, from a set of the workspace's new project",
             Self::BeneathFiles => "now yields to var_files",
             Self::HiddenFromHooks => "no longer reaches hooks",
+            Self::Undeclared => "is set, but the code no longer declares it",
+            Self::Declared => "was unused, and the code now declares it",
         };
         format!("{} {what}", text::escaped(name))
     }

@@ -1,6 +1,6 @@
 //! A lightweight plan summary for lifecycle decisions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lifecycle::{Counts, PlanFacts};
 use serde::Deserialize;
@@ -29,6 +29,10 @@ pub struct Summary {
     pub state_files: Vec<std::path::PathBuf>,
     /// The resources that the plan destroys, replaces or imports.
     pub transfers: Vec<Transfer>,
+    /// The unmasked address of each object that it deletes or replaces.
+    pub deletions: Vec<String>,
+    /// The variables that its root module declares, if it has its configuration.
+    pub variables: Option<BTreeSet<String>>,
 }
 
 /// An existing object that enters or leaves a state with a plan.
@@ -74,6 +78,18 @@ struct Plan<'a> {
     output_changes: BTreeMap<String, Change<'a>>,
     #[serde(borrow)]
     prior_state: Option<Node<'a>>,
+    configuration: Option<Configuration>,
+}
+
+#[derive(Deserialize)]
+struct Configuration {
+    root_module: Option<RootModule>,
+}
+
+#[derive(Deserialize)]
+struct RootModule {
+    #[serde(default)]
+    variables: BTreeMap<String, IgnoredAny>,
 }
 
 /// Any level of `prior_state`, down to a module.
@@ -150,6 +166,7 @@ impl Summary {
             resource_drift,
             output_changes,
             prior_state,
+            configuration,
         } = serde_json::from_slice(json)?;
         resource_changes.retain(|resource| resource.mode != EPHEMERAL);
         let mut counts = Counts::default();
@@ -188,7 +205,13 @@ impl Summary {
         let state_files =
             remote_states.iter().filter_map(|state| state.file.clone()).chain(deferred).collect();
         let managed = resource_changes.iter().filter(|resource| resource.mode == "managed");
+        let deleted = resource_changes
+            .iter()
+            .filter(|resource| resource.change.actions.iter().any(|one| one == "delete"));
+        let root_module = configuration.and_then(|configuration| configuration.root_module);
         Ok(Self {
+            deletions: deleted.map(|resource| resource.address.clone()).collect(),
+            variables: root_module.map(|module| module.variables.into_keys().collect()),
             transfers: managed.filter_map(Transfer::of).collect(),
             state_files,
             facts: PlanFacts {

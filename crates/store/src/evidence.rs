@@ -4,7 +4,6 @@ use lifecycle::access::DAEMON;
 use lifecycle::approvals::Contributions;
 use lifecycle::catalog::ReasonKind;
 use lifecycle::evidence::{Applied, AppliedKind, AppliedOverride, AppliedResult, MergedPullRequest};
-use lifecycle::flag::Flag;
 use lifecycle::reviews::{Reading, Review};
 use lifecycle::{Consent, Rule, State};
 
@@ -124,12 +123,10 @@ impl Launched<'_> {
 
     /// Words a warning without the names of other workspaces, which a reader may not see.
     fn warning(&self, key: &str) -> String {
-        let flag = self.run.basis().and_then(|basis| basis.flags.iter().find(|flag| flag.key() == key));
+        let reason = self.run.basis().and_then(|basis| basis.pause.iter().find(|reason| reason.key == key));
         let code = key.split(' ').next().unwrap_or_default();
-        let of_flags = lifecycle::flag::Kind::ALL.map(|kind| (kind.as_str(), kind.reason()));
-        let mut kinds = ReasonKind::ALL.iter().map(|kind| (kind.description().code, *kind)).chain(of_flags);
-        let summary = kinds.find(|(name, _)| *name == code).map(|(_, kind)| kind.description().summary);
-        flag.map_or_else(|| summary.unwrap_or(code).to_owned(), Flag::to_string)
+        let kind = ReasonKind::ALL.iter().map(|kind| kind.description()).find(|kind| kind.code == code);
+        reason.map_or_else(|| kind.map_or(code, |kind| kind.summary).to_owned(), ToString::to_string)
     }
 
     fn comment_on_confirmation(&self, user: &str) -> Option<String> {

@@ -48,7 +48,6 @@ mod does_not_compile;
 mod error;
 mod evidence;
 mod examine;
-mod flagging;
 mod format;
 mod outage;
 mod read_cache;
@@ -128,7 +127,7 @@ pub use storage::{
     Adoption, Candidate, ConfigStamp, Leadership, Lease, LostApply, Member, Moved, Storage, move_storage,
     reencrypt,
 };
-pub use store::{Expired, FREEZES, Records, Store, SyncMode};
+pub use store::{Expired, FREEZES, Records, Spread, Store, SyncMode};
 pub use sweep_lock::SweepLock;
 pub use sync::{FileWorkspaces, SyncReport, WorkspaceBlock};
 pub use upgrade::UpgradeStep;

@@ -101,6 +101,27 @@ pub(crate) fn verdict(run: &Run, rule: Rule) -> Option<Verdict> {
     }
 }
 
+/// How a plan of the whole configuration has succeeded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Success {
+    Applied,
+    NoChanges,
+}
+
+/// Whether the transition shows that the state and the whole configuration agree.
+pub(crate) fn success(run: &Run, rule: Rule, baseline: &lifecycle::baseline::Baseline) -> Option<Success> {
+    let facts = run.facts;
+    match rule {
+        _ if run.is_partial() || baseline.outdated_runs.contains(&run.id) => None,
+        Rule::ApplySucceeded => Some(Success::Applied),
+        // A destroy plan has no changes exactly if the state is empty. A user who may only plan could hide changes.
+        Rule::PlanEmpty if !facts.destroy && !facts.plan_only && facts.queued_with_apply_right => {
+            Some(Success::NoChanges)
+        }
+        _ => None,
+    }
+}
+
 /// Recomputes a force-cancel's cool-off flag from the run's record.
 fn as_of(event: Event, run: &Run, at: Timestamp) -> Event {
     match event {

@@ -52,8 +52,8 @@ pub use posted::{PostedComment, PostedStatus};
 pub use pull_requests::{Analysis, Observed, PlanRequest, PlanningWorkspace};
 pub use pushes::{Cursor, Impact, Push};
 pub use records::{
-    Closed, Entry, Failure, Flagged, Followed, Forecast, Hold, Listed, Merge, PreviousHead, Progress,
-    Provisional, PullRequest, Pushed, Retried, Start,
+    Closed, Entry, Failure, Followed, Forecast, Hold, Listed, Merge, PreviousHead, Progress, Provisional,
+    PullRequest, Pushed, Retried, Start,
 };
 pub use trust::{Provenance, needs_no_approval};
 pub use wait::{Decision, Wait};

@@ -13,7 +13,7 @@ use vcs_types::StatusState::{Canceled, Failure, Pending, Success};
 use crate::failure::{depends_on_inputs, fatal_hook};
 use crate::plan_words::{self, MATCHES_REVIEW};
 use crate::records::{
-    Entry, Failure as Excusable, Flagged, Followed, Forecast, Hold, Merge, Progress, Provisional, PullRequest,
+    Entry, Failure as Excusable, Followed, Forecast, Hold, Merge, Progress, Provisional, PullRequest,
 };
 use crate::review_news::ReviewNews;
 use crate::wait::{Decision, Wait};
@@ -146,11 +146,9 @@ impl Forecast {
             (false, true) => Some("applies are frozen"),
             (false, false) => None,
         };
-        let flag = self.flag.map(|flag| {
-            let reason = if let Flagged::Own(kind) = flag { kind.reason() } else { ReasonKind::UpstreamFlag };
-            format!("flagged: {}", reason.description().summary)
-        });
-        flag.into_iter()
+        let pause = self.is_paused.then(|| ReasonKind::Paused.description().summary.to_owned());
+        pause
+            .into_iter()
             .chain(controls.map(str::to_owned))
             .reduce(|first, second| format!("{first}; {second}"))
     }
@@ -196,11 +194,11 @@ impl Entry {
 
     /// Whether [`Self::outcome`] says more of a successful plan than its counts, and that it will need approval.
     pub(crate) fn has_remark(&self) -> bool {
-        let Forecast { needs_approval: _, is_frozen, flag } = self.forecast;
+        let Forecast { needs_approval: _, is_frozen, is_paused } = self.forecast;
         self.ended().is_some_and(|plan| plan.waiver.is_some())
             || self.refresh().labels().is_some()
             || self.provisional == Some(Provisional::UpstreamChanges)
-            || self.has_changes() && (is_frozen || flag.is_some())
+            || self.has_changes() && (is_frozen || is_paused)
             || self.kept_from.is_some()
     }
 

@@ -153,7 +153,7 @@ impl PullRequest {
         let forecast = changing.fold(Forecast::default(), |all, entry| Forecast {
             needs_approval: all.needs_approval || entry.forecast.needs_approval,
             is_frozen: all.is_frozen || entry.forecast.is_frozen,
-            flag: all.flag.or(entry.forecast.flag),
+            is_paused: all.is_paused || entry.forecast.is_paused,
         });
         if let Some(words) = forecast.words().filter(|_| summary.state == Success) {
             summary.description += &format!("; {words}");

@@ -79,8 +79,8 @@ async fn add_plan(
             details.more += plan.truncate(MAX_STEPS);
             let versions = run.plan.iter().flat_map(|plan| Warning::of_versions(&plan.changed_versions));
             plan.warnings.extend(versions.filter(|_| details.has_values));
-            let claims = run.plan.iter().flat_map(|plan| plan.claim_warnings.iter().flatten());
-            plan.warnings.splice(..0, claims.map(|claim| Warning::plain(claim)));
+            let of_apply = run.plan.iter().flat_map(|plan| plan.preview_warnings.iter().flatten());
+            plan.warnings.splice(..0, of_apply.map(|warning| Warning::plain(warning)));
             details.plan = plan;
         }
         Err(error) if error.is_transient() => return Err(error),

@@ -65,7 +65,7 @@ impl Watcher {
         let live = Vec::from_iter(workspaces.iter().filter(|one| one.removed_at.is_none()));
         let ids = Vec::from_iter(live.iter().map(|one| one.id));
         let mut all = AllFacts::from_iter(ids.iter().map(|id| (*id, Facts::default())));
-        Box::pin(self.add_flags(&live, &mut all)).await?;
+        Box::pin(self.add_pauses(&live, &mut all)).await?;
         Box::pin(self.add_history(&ids, &mut all)).await?;
         Box::pin(self.add_runs(visible, &ids, &mut all)).await?;
         Box::pin(self.add_surroundings(visible, &mut all)).await?;
@@ -78,14 +78,17 @@ impl Watcher {
         Ok(workspaces.into_iter().map(with_status).collect())
     }
 
-    /// Where Terraform runs on users' machines, each apply pushes a state, and no plan could end a flag.
-    async fn add_flags(&self, workspaces: &[&Workspace], all: &mut AllFacts) -> Result<(), store::Error> {
-        let flags = self.context.store().flags(&Vec::from_iter(all.keys().copied())).await?;
-        let flagged = Vec::from_iter(workspaces.iter().copied().filter(|one| flags.contains_key(&one.id)));
-        let settings = self.engine.public_settings(&flagged).await?;
-        for (id, flags) in flags {
-            if settings.get(&id).is_none_or(|settings| settings.execution_mode != ExecutionMode::Local) {
-                all.entry(id).or_default().flags = flags;
+    /// Where Terraform runs on users' machines, each apply pushes a state, and there is no plan to hold.
+    async fn add_pauses(&self, workspaces: &[&Workspace], all: &mut AllFacts) -> Result<(), store::Error> {
+        let pauses = self.context.store().pause_reasons(&Vec::from_iter(all.keys().copied())).await?;
+        let paused = Vec::from_iter(workspaces.iter().copied().filter(|one| pauses.contains_key(&one.id)));
+        let settings = self.engine.public_settings(&paused).await?;
+        for (id, reasons) in pauses {
+            let settings = settings.get(&id);
+            if settings.is_none_or(|settings| settings.execution_mode != ExecutionMode::Local) {
+                let facts = all.entry(id).or_default();
+                facts.pause = reasons;
+                facts.auto_applies = settings.is_some_and(engine::PublicSettings::auto_applies);
             }
         }
         Ok(())

@@ -35,7 +35,7 @@ impl Watcher {
         let previous = run.revision().and_then(|revision| revision.previous.as_deref());
         let mut since = None;
         for known in
-            [baseline.rollout.doubts.proven(), baseline.verdicts.accepted(), previous].into_iter().flatten()
+            [baseline.rollout.proven.as_deref(), baseline.verdicts.accepted(), previous].into_iter().flatten()
         {
             if since.is_none() && mirror.has_commit(known).await.map_err(unreadable)? {
                 since = Some(known);

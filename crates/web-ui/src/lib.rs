@@ -68,6 +68,7 @@ mod organization;
 mod outcome;
 mod overrides;
 mod parts;
+mod pause;
 mod plan;
 mod problem;
 mod progress;
@@ -160,6 +161,8 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/workspaces/{workspace}/state/diff", get(state::diff))
         .route("/app/{organization}/workspaces/{workspace}/state/{id}/download", get(state::download))
         .route("/app/{organization}/workspaces/{workspace}/variables", get(workspace::variables))
+        .route("/app/{organization}/workspaces/{workspace}/pause", post(pause::pause))
+        .route("/app/{organization}/workspaces/{workspace}/resume", post(pause::resume))
         .route("/app/{organization}/workspaces/{workspace}/lock", post(lock::lock))
         .route("/app/{organization}/workspaces/{workspace}/unlock", post(lock::unlock))
         .route("/app/{organization}/workspaces/{workspace}/force-unlock", post(lock::force_unlock))

@@ -235,5 +235,6 @@ pub use workspace::{
 };
 pub use workspace_drift::WorkspaceDrift;
 pub use workspace_status::{
-    AutoApplyPause, BranchStatus, StatusSummary, WorkspaceConditions, WorkspaceFlag, WorkspaceStatus,
+    AutoApplyPause, BranchStatus, PauseReason, PauseRequest, Resumed, StatusSummary, WorkspaceConditions,
+    WorkspaceStatus,
 };

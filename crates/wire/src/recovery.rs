@@ -82,8 +82,7 @@ impl UndoStep {
         };
         let others = (!self.also_undoes.is_empty())
             .then(|| format!("This also undoes {}.", text::listed(&self.also_undoes, "and")));
-        let stops =
-            self.stops.then(|| "The change is stopped here, and the workspace is flagged.".to_owned());
+        let stops = self.stops.then(|| "The change is stopped here, and the workspace is paused.".to_owned());
         let error = self.error.as_ref().map(|error| format!("This failed: {error}."));
         let earlier = self.queued_by.as_ref().map(|by| format!("{by} has already queued this undo."));
         [earlier, others, stops, error]

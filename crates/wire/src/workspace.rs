@@ -121,6 +121,7 @@ trait Setting {
 }
 
 impl Setting for Vec<String> {}
+impl Setting for Option<Vec<String>> {}
 impl Setting for Option<String> {}
 impl Setting for Option<u64> {}
 
@@ -306,7 +307,7 @@ pub struct WorkspaceCounts {
     pub by_run_status: BTreeMap<Text, u64>,
     /// How many of the pending runs are held by a failure in another workspace.
     pub held: u64,
-    /// How many workspaces have a flag, a failure or a run that needs a person.
+    /// How many workspaces have a pause, a failure or a run that needs a person.
     pub needs_attention: u64,
     /// How many others have an unfinished run.
     pub in_progress: u64,

@@ -23,10 +23,11 @@ pub struct WorkspaceStatus {
     pub run: Option<String>,
     /// Whether something stays wrong until a person acts.
     pub needs_attention: bool,
-    /// What a list shows after the workspace's name, such as `undone by bob`.
+    /// What a list shows after the workspace's name, such as `paused by bob`.
     pub labels: Vec<String>,
-    /// Its flags, newest first. While it has any, its plans wait for a person.
-    pub flags: Vec<WorkspaceFlag>,
+    /// Why it is paused, newest first. While there is a reason, its plans wait for a person.
+    #[serde(rename = "flags")]
+    pub pause: Vec<PauseReason>,
 }
 
 impl WorkspaceStatus {
@@ -34,7 +35,7 @@ impl WorkspaceStatus {
     pub const fn tone(&self) -> Tone {
         match self.summary {
             StatusSummary::UpToDate => Tone::Good,
-            StatusSummary::Behind | StatusSummary::Flagged | StatusSummary::Drifted => Tone::Waits,
+            StatusSummary::Behind | StatusSummary::Paused | StatusSummary::Drifted => Tone::Waits,
             StatusSummary::PartlyApplied | StatusSummary::HookFailed | StatusSummary::Blocked => Tone::Bad,
             StatusSummary::Destroyed | StatusSummary::Unknown => Tone::Plain,
         }
@@ -49,21 +50,21 @@ pub struct WorkspaceConditions {
     pub conflict: Option<WorkspaceNotice>,
     /// Set while its pushes or statuses are interrupted. This lists no other workspace.
     pub interruption: Option<Interruption>,
-    /// Set while a flag pauses its auto-apply.
+    /// Set while it is paused, if it would otherwise auto-apply.
     pub pause: Option<AutoApplyPause>,
     /// Whether it is behind its branch, if it watches one.
     pub branch: Option<BranchStatus>,
 }
 
-/// Something unusual that has happened in a workspace, and that no plan has settled.
+/// Why a workspace is paused.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case")]
-pub struct WorkspaceFlag {
+pub struct PauseReason {
     /// The code of the wait reason that it gives a plan.
     pub code: String,
     /// What has happened.
     pub message: String,
-    /// What to do about it.
+    /// How to end the pause.
     pub advice: String,
     /// Who did it.
     pub by: String,
@@ -74,13 +75,31 @@ pub struct WorkspaceFlag {
     pub run: Option<String>,
 }
 
-/// The newest flag of a workspace that would otherwise auto-apply.
+/// A request to pause a workspace.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct PauseRequest {
+    /// Why, for those whose plans will wait.
+    pub reason: String,
+}
+
+/// The result of resuming a workspace.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "kebab-case")]
+pub struct Resumed {
+    /// The reasons that have ended, newest first. Empty if the workspace was not paused.
+    pub ended: Vec<String>,
+    /// The IDs of the runs whose plans still wait for a person.
+    pub waiting_runs: Vec<String>,
+}
+
+/// The newest reason for the pause of a workspace that would otherwise auto-apply.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct AutoApplyPause {
     /// The workspace's ID.
     pub workspace: String,
-    /// The user who raised it.
+    /// The user who started it.
     pub by: String,
     /// When they did.
     #[schemars(with = "DateTime")]

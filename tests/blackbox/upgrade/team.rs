@@ -165,31 +165,36 @@ async fn assert_access_and_holds(format: u8, kept: &Kept) {
     assert!(kept.accepts("ada").await && kept.accepts("team").await);
     assert!(!kept.accepts("sam").await, "the removed user has no access");
     assert!(kept.world.workspace("locked").await.locked);
-    let list = cli(&kept.world, &["workspace", "list"]);
-    let with = |label: &str| {
-        Vec::from_iter(
-            list.lines().filter(|line| line.contains(label)).filter_map(|line| line.split(' ').next()),
-        )
+    let list: Value = serde_json::from_str(&cli(&kept.world, &["--json", "workspace", "list"])).unwrap();
+    let with = |start: &str| {
+        let starts = |reason: &Value| reason["message"].as_str().unwrap().starts_with(start);
+        let has_reason = |one: &&Value| one["status"]["flags"].as_array().unwrap().iter().any(starts);
+        let paused = list["workspaces"].as_array().unwrap().iter().filter(has_reason);
+        Vec::from_iter(paused.map(|one| one["name"].as_str().unwrap()))
     };
-    if format >= 8 {
-        assert_eq!(
-            with("stopped by owner"),
-            ["change-stopped", "paused", "spared", "stopped", "withdrawn"],
-            "{list}"
-        );
-        assert_eq!(with("undone by owner"), ["undone"], "{list}");
-        assert_eq!(with("rolled back by owner"), ["older-code"], "{list}");
-        assert_eq!(with("state repaired by owner"), ["repaired"], "{list}");
-        assert_eq!(with("state replaced by owner"), ["rolled-back", "state-pushed"], "{list}");
-        assert_eq!(with("hotfix by owner"), ["half-destroyed", "hotfixed", "uploaded"], "{list}");
-    } else if format == 7 {
-        assert_eq!(with("stopped by owner"), ["paused", "stopped"], "{list}");
-        assert_eq!(with("rolled back by owner"), ["undone"], "{list}");
-        assert_eq!(with("state repaired by owner"), ["repaired"], "{list}");
-        assert_eq!(with("state replaced by owner"), ["rolled-back"], "{list}");
-        assert_eq!(with("hotfix by owner"), ["hotfixed"], "{list}");
-    } else {
-        assert_eq!(with("stopped by owner"), ["paused"], "{list}");
+    let expected: &[(&str, &[&str])] = match format {
+        ..=6 => &[("owner stopped", &["paused"])],
+        7 => &[
+            ("owner stopped", &["paused", "stopped"]),
+            ("owner applied older code", &["undone"]),
+            ("owner repaired", &["repaired"]),
+            ("owner rolled the state back", &["rolled-back"]),
+            ("owner applied a value", &["hotfixed"]),
+        ],
+        _ => &[
+            ("owner stopped", &["change-stopped", "paused", "spared", "stopped", "withdrawn"]),
+            ("owner undid", &["undone"]),
+            ("owner applied older code", &["older-code"]),
+            ("owner repaired", &["repaired"]),
+            ("owner rolled the state back", &["rolled-back"]),
+            ("owner pushed", &["state-pushed"]),
+            ("owner destroyed", &["destroyed", "half-destroyed"]),
+            ("owner applied a value", &["hotfixed"]),
+            ("owner applied code", &["uploaded"]),
+        ],
+    };
+    for (start, names) in expected {
+        assert_eq!(with(start), *names, "{start}");
     }
     if format >= 7 {
         assert_eq!(output(&kept.world, "undone", "size").await, "small");

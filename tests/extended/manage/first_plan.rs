@@ -71,7 +71,7 @@ async fn freeze_does_not_repeat_the_warning() {
 
     let screen = start.screen();
     assert_eq!(screen.matches(WARNING).count(), 1, "{screen}");
-    assert!(screen.contains("the apply cannot start before the end of"), "{screen}");
+    assert_eq!(screen.matches("outage").count(), 1, "{screen}");
     start.interrupts();
     start.ends().await;
 }

@@ -184,7 +184,7 @@ async fn failed_apply_needs_attention_until_a_whole_run_succeeds() {
     let waiting = world.reaches(&world.queue("net").await, "Needs Confirmation").await;
     assert_eq!(status_of(&world, "net").await, "Behind");
     ok(&world, &format!("run discard {}", waiting.id));
-    assert_eq!(status_of(&world, "net").await, "Flagged");
+    assert_eq!(status_of(&world, "net").await, "Paused");
     ok(&world, "run start net --auto-apply --follow");
     ok(&world, "run start net --destroy --auto-apply --follow");
     assert_eq!(status_of(&world, "net").await, "Destroyed");
@@ -234,7 +234,7 @@ async fn run_behind_another_change_is_listed() {
 }
 
 #[tokio::test]
-async fn flagged_workspace_and_pool_without_agents_need_attention() {
+async fn paused_workspace_and_pool_without_agents_need_attention() {
     let pool = format!("agent_pool \"edge\" {{\ntoken_sha256 = \"{}\"\n}}", "a".repeat(64));
     let world = Setup::new()
         .block(&pool)
@@ -251,6 +251,6 @@ async fn flagged_workspace_and_pool_without_agents_need_attention() {
     })
     .await;
 
-    assert!(text.contains("Flagged  owner stopped") && !text.contains("In progress"), "{text}");
-    assert_eq!(status_of(&world, "net").await, "Flagged");
+    assert!(text.contains("Paused  owner stopped") && !text.contains("In progress"), "{text}");
+    assert_eq!(status_of(&world, "net").await, "Paused");
 }

@@ -3,7 +3,7 @@
 use client::{NewRun, PlanOptions, Refresh, Run, Stage};
 use serde_json::json;
 
-use super::{each, fails, json_of, ok, piped};
+use super::{each, fails, json_of, ok};
 use crate::page::Visitor;
 use crate::support::agents::{self, Agent, IN_POOL};
 use crate::support::{Setup, World, auto_apply, terraform};
@@ -157,23 +157,19 @@ async fn approval_rules_and_policies_hold_a_minimal_refresh() {
 }
 
 #[tokio::test]
-async fn only_a_full_refresh_ends_a_flag_about_the_state() {
+async fn only_a_plan_with_a_full_refresh_ends_a_pause() {
     let world = both(Setup::new(), "").start();
-    let is_flagged =
-        |name| json_of(&world, &format!("workspace show {name}"))["status"]["flags"][0].is_object();
     for (name, stays) in [("new", true), ("old", false)] {
-        world.auto_applies(name, "Applied").await;
-        let mut state = world.state(name).await.unwrap();
-        state["serial"] = (state["serial"].as_u64().unwrap() + 1).into();
-        assert_eq!(piped(&world, "admin", &format!("state push {name} -"), &state.to_string()).0, 0);
-        assert!(is_flagged(name));
+        world.workspace(name).await;
+        ok(&world, &format!("workspace pause {name}"));
 
-        world.reaches(&world.queue_as("operator", name, minimal(auto_apply())).await, "No Changes").await;
+        let run = world.queue_as("operator", name, minimal(auto_apply())).await;
+        world.confirm(&world.reaches(&run, "Needs Confirmation").await).await;
+        world.reaches(&run, "Applied").await;
 
-        assert_eq!(is_flagged(name), stays, "{name}");
+        let reasons = &json_of(&world, &format!("workspace show {name}"))["status"]["flags"];
+        assert_eq!(reasons[0].is_object(), stays, "{name}");
     }
-    world.auto_applies("new", "No Changes").await;
-    assert!(!is_flagged("new"));
 }
 
 #[tokio::test]

@@ -16,6 +16,7 @@ mod minimal_refresh;
 mod next_steps;
 mod overrides;
 mod pages;
+mod pauses;
 mod pull_request_numbers;
 mod real_plans;
 mod runs_and_states;

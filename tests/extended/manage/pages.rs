@@ -145,7 +145,7 @@ async fn filters_lists_diffs_states_and_retries_runs() {
     ] {
         let page = reader.get(&format!("{NET}/runs?{filter}")).await.1;
         assert_eq!(
-            page.lines().any(|line| line.contains(&run.id) && !line.contains("Flagged")),
+            page.lines().any(|line| line.contains(&run.id) && !line.contains("Paused")),
             is_found,
             "{filter}"
         );

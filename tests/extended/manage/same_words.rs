@@ -17,12 +17,12 @@ const EXPECTED: [(&str, &str, &str, bool); 17] = [
     ("w-broken", "Unknown", "Plan Errored", false),
     ("w-destroyed", "Destroyed", "Applied", false),
     ("w-drifted", "Drifted", "Applied", true),
-    ("w-flagged", "Flagged", "Discarded", true),
     ("w-frozen", "Behind", "Confirmed, frozen", false),
     ("w-hook", "Hook failed", "Applied", false),
     ("w-locked", "Unknown", "Pending", false),
     ("w-new", "Unknown", "", false),
     ("w-partly", "Partly applied", "Apply Errored", false),
+    ("w-paused", "Paused", "Applied", true),
     ("w-planning", "Unknown", "Planning", false),
     ("w-policy", "Behind", "Policy Override", false),
     ("w-same", "Up to date", "No Changes", false),
@@ -43,6 +43,7 @@ async fn scene() -> World {
             ),
             "w-hook" => (terraform::SIMPLE.to_owned(), hook("after_apply", "exit 1")),
             "w-partly" => (terraform::BROKEN_APPLY.to_owned(), String::new()),
+            "w-paused" => (terraform::SIMPLE.to_owned(), "auto_apply = true".to_owned()),
             "w-same" => ("locals {}".to_owned(), String::new()),
             "w-planning" => (terraform::SIMPLE.to_owned(), hook("before_plan", &gate.wait_command())),
             _ => (terraform::SIMPLE.to_owned(), String::new()),
@@ -54,7 +55,7 @@ async fn scene() -> World {
         .block("approval \"two\" {\nworkspaces = [\"w-approval\"]\ncount = 2\n}")
         .start();
     world.workspace("w-new").await;
-    for name in ["w-applied", "w-blocked", "w-destroyed", "w-drifted", "w-flagged", "w-hook"] {
+    for name in ["w-applied", "w-blocked", "w-destroyed", "w-drifted", "w-paused", "w-hook"] {
         world.auto_applies(name, "Applied").await;
     }
     std::fs::write(&outside, "after").unwrap();
@@ -65,10 +66,7 @@ async fn scene() -> World {
     let destroy = client::NewRun { is_destroy: true, ..client::NewRun::default() };
     let destroy = world.queue_as("operator", "w-destroyed", destroy).await;
     world.confirm(&world.reaches(&destroy, "Needs Confirmation").await).await;
-    ok(&world, "run start w-flagged --var size=other");
-    let waits = async || ok(&world, "run list w-flagged").contains("Needs Confirmation").then_some(());
-    wait_for("w-flagged is planned", waits).await;
-    ok(&world, "run discard w-flagged");
+    ok(&world, "workspace pause w-paused");
     ok(&world, "workspace lock w-locked");
     ok(&world, "freeze start w-frozen --reason incident");
     for name in ["w-approval", "w-broken", "w-locked", "w-planning", "w-policy", "w-waiting"] {

@@ -82,8 +82,8 @@ async fn change_discard_names_runs_that_it_cannot_stop() {
     assert!(status == 1 && stderr.contains("signalbox change cancel chg-"), "{stderr}");
     let outcomes = Vec::from_iter(stdout.lines().map(|line| (&line[..1], line.contains("not discarded"))));
     assert_eq!(outcomes, [("b", false), ("a", true)], "{stdout}");
-    assert!(stdout.contains("the workspace is flagged"), "{stdout}");
-    assert!(ok(&world, "workspace list").contains("a (stopped by owner)"));
+    assert!(stdout.contains("the workspace is paused"), "{stdout}");
+    assert!(ok(&world, "workspace list").contains("a (paused by owner)"));
 }
 
 #[tokio::test]

@@ -23,6 +23,7 @@ mod modules;
 mod origin;
 mod overrides;
 mod overview;
+pub(crate) mod pauses;
 mod policy_sets;
 mod progress;
 mod remedies;
@@ -147,6 +148,13 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/workspaces/{workspace}/status", Action::Read)
             .summary("Says whether a workspace is up to date, or why not.")
             .to(workspace_status::show),
+        post("/api/signalbox/v1/workspaces/{workspace}/actions/pause", Action::Apply)
+            .summary("Pauses auto-apply in a workspace, so that its plans wait for a person.")
+            .conflicts()
+            .to(pauses::pause),
+        post("/api/signalbox/v1/workspaces/{workspace}/actions/resume", Action::Apply)
+            .summary("Ends a workspace's pause, and lists the plans that wait. This starts no apply.")
+            .to(pauses::resume),
         get("/api/signalbox/v1/workspaces/{workspace}/governance", Action::Read)
             .summary("Reads a workspace's order, approval rules, freezes and policy sets.")
             .to(governance::show),

@@ -325,6 +325,7 @@ trait PlainBody: serde::de::DeserializeOwned + JsonSchema + Send + 'static {}
 impl PlainBody for wire::PullRequestPlanRequest {}
 impl PlainBody for wire::CommitQuery {}
 impl PlainBody for wire::ChangeDecision {}
+impl PlainBody for wire::PauseRequest {}
 impl PlainBody for wire::UndoRequest {}
 impl PlainBody for wire::StateEdit {}
 impl PlainBody for wire::NewFreeze {}

@@ -126,7 +126,7 @@ async fn workspace_attributes_read_back() {
             "auto-destroy-activity-duration": null, "trigger-prefixes": ["/modules/"], "trigger-patterns": [],
             "engine": "terraform", "var-files": ["a.tfvars"], "backend-config-files": ["a.tfbackend"],
             "backend-config": { "key": "a" }, "sensitive-backend-config": {}, "terraform-workspace": "prod",
-            "parallelism": 3, "lock-timeout": "30s",
+            "parallelism": 3, "lock-timeout": "30s", "auto-apply-deletes": ["terraform_data.*"],
         }),
         flags(true),
         flags(false),

@@ -43,7 +43,7 @@ pub(crate) enum ChangeCommand {
     },
     /// Discard the waiting plans and pending runs of a change
     ///
-    /// This includes plans that are confirmed, frozen or queued. It flags each workspace that has not finished applying the
+    /// This includes plans that are confirmed, frozen or queued. It pauses each workspace that has not finished applying the
     /// change, also where a later push has replaced its run. The exit status is 1 if a run could not be stopped.
     Discard {
         #[command(flatten)]
@@ -70,8 +70,8 @@ pub(crate) enum ChangeCommand {
     /// Plan the code that each workspace had before a change
     ///
     /// Stops what the change has not applied yet, and queues the plans as a new change. Nothing is applied until you confirm that
-    /// change; downstream workspaces then go first. This restores code, not data or state. The workspaces stay flagged until a revert
-    /// or a fix is applied.
+    /// change; downstream workspaces then go first. This restores code, not data or state. The workspaces stay paused until you resume
+    /// them, or confirm a plan of their source.
     Undo {
         #[command(flatten)]
         part: PartArgs,

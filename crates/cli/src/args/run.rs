@@ -29,8 +29,8 @@ pub(crate) enum RunCommand {
     Retry(RetryArgs),
     /// Plan the code that the workspace had before a run
     ///
-    /// A workspace's name selects its last apply. The plan always waits for confirmation. This restores code, not data or state. The workspace stays flagged until a revert or a
-    /// fix is applied. `change undo` does this in every workspace of a change.
+    /// A workspace's name selects its last apply. The plan always waits for confirmation. This restores code, not data or state. The workspace stays paused until you resume it,
+    /// or confirm a plan of its source. `change undo` does this in every workspace of a change.
     Undo {
         #[command(flatten)]
         run: RunArg,

@@ -1,8 +1,10 @@
 //! The arguments of `signalbox workspace`.
 
 use clap::{Args, Subcommand};
+use clap_complete::engine::ArgValueCompleter;
 
 use super::WorkspaceArg;
+use crate::complete;
 use crate::sort::Sort;
 
 #[derive(Debug, Subcommand)]
@@ -70,6 +72,23 @@ pub(crate) enum WorkspaceCommand {
         #[arg(long, short)]
         yes: bool,
     },
+    /// Pause auto-apply: plans are made, and wait for a person
+    ///
+    /// The pause lasts until someone resumes the workspace, or confirms and applies a plan without options.
+    Pause {
+        #[command(flatten)]
+        targets: PauseTargets,
+        /// Reason, shown on each plan that waits
+        #[arg(long, value_name = "TEXT")]
+        reason: Option<String>,
+    },
+    /// End a pause, whatever has started it
+    ///
+    /// This starts no apply. It lists the plans that still wait, and later plans are auto-applied again.
+    Resume {
+        #[command(flatten)]
+        targets: PauseTargets,
+    },
     /// Lock a workspace: no run starts until it is unlocked
     Lock {
         #[command(flatten)]
@@ -86,6 +105,16 @@ pub(crate) enum WorkspaceCommand {
         #[arg(long)]
         force: bool,
     },
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct PauseTargets {
+    /// Names or patterns of workspaces, such as 'prod-*'
+    #[arg(required = true, value_name = "WORKSPACE", add = ArgValueCompleter::new(complete::workspaces))]
+    pub(crate) workspaces: Vec<String>,
+    /// Also every workspace that depends on them
+    #[arg(long)]
+    pub(crate) downstream: bool,
 }
 
 #[derive(Debug, Clone, Args)]

@@ -10,7 +10,7 @@ use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::names::{self, DRIFTED};
 use crate::review::View;
-use crate::{terminal, workspace};
+use crate::terminal;
 
 /// Workspace IDs by name.
 type Selection = HashMap<String, String>;
@@ -30,7 +30,7 @@ pub async fn select(
     let is_selector = names::means_drifted(pattern, context).await;
     let drifted = if is_selector { Some(context.client.change(DRIFTED, false).await?) } else { None };
     let drifted = drifted.as_ref().map(|selection| HashSet::<_>::from_iter(selection.workspaces()));
-    let selected: Selection = workspace::find(&filter, project, context)
+    let selected: Selection = names::workspaces(&filter, project, context)
         .await?
         .into_iter()
         .map(|one| one.resource)

@@ -16,7 +16,7 @@ use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
 use super::super::next_steps::next_steps;
 use super::super::{progress, terminal};
-use super::first_plan::{self, FirstPlanNotice};
+use super::closing_warning::{self, ClosingWarning};
 use super::log_order::{LogOrder, Next};
 use super::prompt::{Decision, Input, LineReader, Question};
 use super::{Options, PromptMode, View, connection_lost_message};
@@ -38,7 +38,7 @@ pub(super) struct Driver<'a> {
     run: Option<Run>,
     runs: Updates<Run>,
     log: Option<(Stage, Updates<LogChunk>)>,
-    notice: FirstPlanNotice,
+    notice: ClosingWarning,
     /// Polled only while a terminal shows the apply log.
     progress: BoxStream<'a, Option<ApplyProgress>>,
     connected: bool,
@@ -73,7 +73,7 @@ impl<'a> Driver<'a> {
             run: None,
             runs: context.client.follow_run(id),
             log: None,
-            notice: FirstPlanNotice::default(),
+            notice: ClosingWarning::default(),
             progress: poll_progress(&context.client, id),
             connected: true,
             cancel_reported: false,
@@ -157,7 +157,7 @@ impl<'a> Driver<'a> {
             }
         }
         let next = self.log_order.next(&run);
-        let holds_other_warning = run.signalbox.plan_facts.is_some() && !first_plan::ends_log_of(&run);
+        let holds_other_warning = run.signalbox.plan_facts.is_some() && !closing_warning::ends_log_of(&run);
         // The run may have gone on without a step that would have had the warning.
         if holds_other_warning || matches!(next, Next::Log(Stage::Apply) | Next::Done) {
             show_plan_log(&self.notice.take(), view)?;
@@ -204,7 +204,7 @@ impl<'a> Driver<'a> {
         }
         self.waiting = Waiting::Reported(run.signalbox.state.clone());
         let notice = self.notice.take();
-        if run.next_step().warnings.is_empty() {
+        if !closing_warning::ends_log_of(run) {
             show_plan_log(&notice, view)?;
         }
         if self.review.is_none() {

@@ -2,8 +2,8 @@
 //!
 //! `LogOrder` selects the next log, a `View` displays it, and the driver connects the two.
 
+mod closing_warning;
 mod driver;
-mod first_plan;
 mod human;
 mod json;
 mod log_order;

@@ -150,29 +150,32 @@ async fn ask(question: Question, shown: &RunReport, context: &Context) -> Decisi
 pub(super) async fn discard(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
     act(args, RunAction::Discard, context).await?;
     let exit = print_result(args, "", context).await;
-    note_flag(args, context).await;
+    note_pause(args, context).await;
     exit
 }
 
 pub(super) async fn cancel(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
     act(args, RunAction::Cancel, context).await?;
     let exit = print_result(args, "cancel requested", context).await;
-    note_flag(args, context).await;
+    note_pause(args, context).await;
     exit
 }
 
-/// Says so if stopping the run has flagged its workspace. The run is stopped either way, so a failed request is no error.
-async fn note_flag(args: &ActionArgs, context: &Context) {
+/// Says so if stopping the run has paused its workspace. The run is stopped either way, so a failed request is no error.
+async fn note_pause(args: &ActionArgs, context: &Context) {
     if context.output.json {
         return;
     }
     let Ok(run) = context.client.run(&args.run.run).await else { return };
     let name = run.workspace_name.as_deref().unwrap_or_default();
     let Ok(workspace) = context.client.workspace_with_status(name).await else { return };
-    if workspace.status.flags.iter().any(|flag| flag.run.as_ref() == Some(&run.id)) {
-        context.output.note(
-            "The workspace is flagged: its plans wait for a person, until one is applied or has no changes.",
-        );
+    if let Some(reason) = workspace.status.pause.iter().find(|reason| reason.run.as_ref() == Some(&run.id)) {
+        let whose =
+            if run.created_by.as_ref() == Some(&reason.by) { "other users' and automatic" } else { "its" };
+        context.output.note(&terminal::line(&format!(
+            "The workspace is paused, so {whose} plans wait for a person. {}",
+            reason.advice
+        )));
     }
 }
 

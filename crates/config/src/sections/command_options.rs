@@ -5,7 +5,8 @@ use std::path::Path;
 use indexmap::IndexMap;
 use lifecycle::CommandOptions;
 use lifecycle::option_kinds::{
-    self, InvalidOption, Kind, MAX_ENTRIES, PARALLELISM, check_file, check_terraform_workspace,
+    self, InvalidOption, Kind, MAX_ENTRIES, PARALLELISM, check_address_pattern, check_file,
+    check_terraform_workspace,
 };
 use serde_json::Value;
 
@@ -75,6 +76,19 @@ impl Read for option_kinds::Files {
     }
 }
 
+impl Read for option_kinds::Addresses {
+    fn read(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Self::Value {
+        let List(patterns) = fields.optional::<List<AddressPattern>>(name, context)?;
+        if let Some((_, span)) = patterns.get(MAX_ENTRIES) {
+            let message = format!("`{name}` has more than {MAX_ENTRIES} patterns");
+            context.report(
+                Issue::error(Code::InvalidValue, span, message).help("combine some of them with `*`"),
+            );
+        }
+        Some(patterns.into_iter().map(|(AddressPattern(pattern), _)| pattern).collect())
+    }
+}
+
 fn fault(invalid: InvalidOption) -> ValueError {
     ValueError::new(invalid.problem, invalid.fix)
 }
@@ -84,6 +98,14 @@ struct File(String);
 impl FromText for File {
     fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         check_file(text).map(|()| Self(text.to_owned())).map_err(fault)
+    }
+}
+
+struct AddressPattern(String);
+
+impl FromText for AddressPattern {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
+        check_address_pattern(text).map(|()| Self(text.to_owned())).map_err(fault)
     }
 }
 

@@ -131,10 +131,3 @@ pub(super) fn may_match(pattern: &str, prefix: &str) -> bool {
         .filter_map(|end| pattern.get(..end))
         .any(|start| text::matches_wildcard(start, prefix))
 }
-
-/// The default of `confirm_first_plan` for a discovered workspace. It is on, unless only a reviewed plan can be auto-applied.
-pub(super) fn confirms_first_plan(workspace: &WorkspaceConfig) -> bool {
-    workspace.auto_apply
-        || workspace.auto_apply_run_trigger == Some(true)
-        || !workspace.vcs.as_ref().is_some_and(|vcs| vcs.auto_apply_reviewed)
-}

@@ -13,7 +13,7 @@ use super::command_options::command_options;
 use super::connection::Connections;
 use super::cycles::Listed;
 use super::defaults::{Defaults, VariableOrigins, with_defaults};
-use super::discover::{Role, check_template, confirms_first_plan};
+use super::discover::{Role, check_template};
 use super::engine::choice;
 use super::for_each::{Instance, expand};
 use super::hook::hooks;
@@ -89,12 +89,7 @@ impl<'a> Workspaces<'a> {
             let is_setting = |name: &str| !matches!(name, "for_each" | "name" | "discover");
             let fields = Fields::read_some(&block.body, subject, &span, &WORKSPACE, is_setting, context);
             let (fields, origins) = with_defaults(fields, &span, &defaults, context);
-            let mut read = workspace(&name, &span, &fields, origins, shared, &mut listed, context);
-            if let Some(read) = read.as_mut().filter(|_| !matches!(role, Role::Explicit))
-                && read.command_options.confirm_first_plan.is_none()
-            {
-                read.command_options.confirm_first_plan = Some(confirms_first_plan(read));
-            }
+            let read = workspace(&name, &span, &fields, origins, shared, &mut listed, context);
             match (read, role) {
                 (Some(template), Role::Template(selector)) => {
                     check_template(&template, &span, context);

@@ -25,23 +25,42 @@ impl Context {
     }
 
     /// Says why a new plan unexpectedly needs confirmation, and how to give it. Terraform shows only the log, and with
-    /// `-auto-approve` it would otherwise wait in silence.
+    /// `-auto-approve` it would otherwise wait in silence. The CLI relies on this being one line.
     pub(crate) async fn confirmation_notice(
         &self,
         run: &Run,
         plan: &PlanSummary,
-    ) -> Result<Vec<String>, store::Error> {
-        let mut lines = Vec::new();
-        if run.facts.plan_only || !plan.facts.has_changes {
-            return Ok(lines);
+    ) -> Result<Option<String>, store::Error> {
+        if run.facts.plan_only {
+            return Ok(None);
+        }
+        if !plan.facts.has_changes && !run.facts.allow_empty_apply {
+            return self.pause_notice(run, plan).await;
         }
         let workspace = self.store.workspace(run.workspace).await?;
-        for freeze in self.freezes_of(&workspace) {
-            lines.push(format!("Warning: the apply cannot start before the end of {freeze}"));
+        let freezes = self.freezes_of(&workspace).into_iter();
+        let mut all = Vec::from_iter(
+            freezes.map(|freeze| format!("Warning: the apply cannot start before the end of {freeze}.")),
+        );
+        all.extend(self.reasons_notice(run, &workspace, plan).await?);
+        Ok((!all.is_empty()).then(|| all.join(" ")))
+    }
+
+    /// A plan without changes needs no confirmation, so it ends no pause.
+    async fn pause_notice(&self, run: &Run, plan: &PlanSummary) -> Result<Option<String>, store::Error> {
+        let profile = run.profile(plan.basis.as_deref());
+        let reasons =
+            plan.basis.iter().flat_map(|basis| &basis.pause).filter(|reason| reason.holds(&profile));
+        let mut reasons = Vec::from_iter(reasons.map(ToString::to_string));
+        if reasons.is_empty() {
+            return Ok(None);
         }
-        // The CLI relies on this being the log's last line.
-        lines.extend(self.reasons_notice(run, &workspace, plan).await?);
-        Ok(lines)
+        reasons.dedup();
+        let name = self.store.workspace(run.workspace).await?.name;
+        Ok(Some(format!(
+            "Warning: auto-apply stays paused: {}. To end the pause, use `signalbox workspace resume {name}`.",
+            reasons.join(", and ")
+        )))
     }
 
     async fn reasons_notice(
@@ -61,8 +80,10 @@ impl Context {
         });
         // The log's readers may see fewer workspaces than the run's creator.
         for reason in &mut reasons {
-            if let Reason::Claimed(name, _) = reason {
-                HIDDEN.clone_into(name);
+            match reason {
+                Reason::Claimed(name, _) => HIDDEN.clone_into(name),
+                Reason::Paused { origin, .. } => *origin = None,
+                _ => {}
             }
         }
         let id = run.id.to_string();

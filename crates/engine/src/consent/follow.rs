@@ -103,7 +103,7 @@ impl Context {
         let approvals = run.approvals();
         // Earlier releases did not record the revision that a plan follows.
         let baseline = self.store.baseline(run.workspace).await?;
-        let code = Code { follows: baseline.rollout.doubts.proven(), ..Code::of(run) };
+        let code = Code { follows: baseline.rollout.proven.as_deref(), ..Code::of(run) };
         let found = authors::of(self, run, code).await;
         let is_new = approvals.authors.as_ref().is_none_or(|known| !found.is_provisional && *known != found);
         Ok(is_new.then_some(found))

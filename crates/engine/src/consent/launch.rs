@@ -61,6 +61,9 @@ impl Context {
 
     async fn check_launch(&self, run: &Run, why: Option<String>) -> Result<Launch, store::Error> {
         let checked_at = self.store.consent_inputs().revision();
+        if run.state == State::Applying(Work::Queued) {
+            Box::pin(self.spread_pauses_around(run.workspace)).await?;
+        }
         let Readiness { auto_apply, controls, .. } = match &run.plan {
             Some(plan) => {
                 let workspace = self.store.workspace(run.workspace).await?;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use authz::Principal;
+use lifecycle::access::Action;
 use lifecycle::consent::Decision;
 use lifecycle::controls::Controls;
 use lifecycle::{Event, Facts, Stage, State};
@@ -65,22 +67,26 @@ impl Context {
             _ => (event, update),
         };
         let ends_run = matches!(event, Event::Discard | Event::Cancel | Event::ForceCancel { .. });
-        let is_replaced = ends_run && (by.user().is_none() || update.intent == Intent::Displacement);
-        let undecided = if is_replaced { self.undecided_warning(run).await? } else { None };
-        let update = RunUpdate { undecided, ..update };
+        let intent = match by.user().filter(|_| ends_run) {
+            Some(user) => self.intent_of(user, run, update.intent).await?,
+            None => update.intent,
+        };
+        let update = RunUpdate { intent, ..update };
         let auto_apply =
             if ends_run { Decision::OFF } else { self.auto_apply(run, run.plan.as_ref()).await? };
         self.checked_event(run, event, by, why, update, auto_apply).await
     }
 
-    /// A warning about the run's changes that would be lost with its plan. A saved plan is in no later run's way.
-    async fn undecided_warning(&self, run: &Run) -> Result<Option<&'static str>, store::Error> {
-        if !run.state.has_waiting_plan() || run.entry().bypasses_queue {
-            return Ok(None);
-        }
+    /// What a user's stop of the run means. Only those who may apply start a pause.
+    pub(crate) async fn intent_of(
+        &self,
+        user: &str,
+        run: &Run,
+        intent: Intent,
+    ) -> Result<Intent, store::Error> {
         let workspace = self.store.workspace(run.workspace).await?;
-        let readiness = self.readiness_of(run, &workspace).await?;
-        Ok(readiness.undecided(run.approvals()).map(|warning| warning.kind().description().summary))
+        let may_apply = self.access(Principal::parse(user), &workspace).allows(Action::Apply);
+        Ok(if may_apply { intent } else { Intent::Displacement })
     }
 
     /// Like [`Self::record`], with the auto-apply decision supplied by the caller.
@@ -129,7 +135,9 @@ impl Context {
     ) -> Result<RunEvent, store::Error> {
         let controls = match event {
             Event::Confirm => {
-                self.controls(run, &self.store.workspace(run.workspace).await?, run.plan.as_ref()).await?
+                // An approval counts only if it has shown each of the plan's warnings.
+                let readiness = self.readiness_of(run, &self.store.workspace(run.workspace).await?).await?;
+                Controls { hold: None, ..readiness.controls }
             }
             _ => Controls::default(),
         };

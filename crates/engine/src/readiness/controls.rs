@@ -10,9 +10,9 @@ use lifecycle::controls::{Controls, Freeze, Target};
 use lifecycle::id::{RunId, WorkspaceId};
 use review::Review;
 use store::{PlanSummary, Run, Workspace};
+use watcher_rules::Forecast;
 use watcher_rules::discovery::Proposals;
 use watcher_rules::review_news::Needed;
-use watcher_rules::{Flagged, Forecast};
 
 use crate::Engine;
 use crate::context::Context;
@@ -91,7 +91,7 @@ impl Context {
         Ok(controls)
     }
 
-    /// Whether a rule matches the plan of a pull request, and whether a flag holds or a freeze covers its workspace, also in the place that
+    /// Whether a rule matches the plan of a pull request, and whether a pause or a freeze covers its workspace, also in the place that
     /// `roots` moves it to.
     pub(crate) async fn controls_after_merge(
         &self,
@@ -104,10 +104,8 @@ impl Context {
         let mut found = HashMap::new();
         let has_controls = !(config.approvals.is_empty() && self.current_freezes().is_empty());
         let ids = Vec::from_iter(plans.iter().map(|(workspace, _)| *workspace));
-        let flags = self.store.flags(&ids).await?;
-        let upstream = self.upstream_flags(&ids).await?;
-        let is_affected =
-            |id: &WorkspaceId| has_controls || flags.contains_key(id) || upstream.contains_key(id);
+        let paused = self.paused_after_merge(&ids).await?;
+        let is_affected = |id: &WorkspaceId| has_controls || paused.contains(id);
         let (ids, runs): (Vec<_>, Vec<_>) = plans.iter().filter(|(id, _)| is_affected(id)).copied().unzip();
         if runs.is_empty() {
             return Ok(found);
@@ -131,34 +129,31 @@ impl Context {
             let new_place = new_name().map(|name| Target::named(&name)).unwrap_or_default();
             let is_frozen = !self.freezes_of(workspace).is_empty()
                 || self.current_freezes().iter().any(|freeze| freeze.covers(&new_place));
-            let own = flags.get(&workspace.id).and_then(|flags| flags.last()).map(|flag| flag.kind);
-            let flag =
-                own.map(Flagged::Own).or(upstream.contains_key(&workspace.id).then_some(Flagged::Upstream));
+            let is_paused = paused.contains(&workspace.id);
             let mut needed = BTreeSet::new();
             let of_place = config.approvals.values().filter(|rule| rule.covers(&new_place));
             for rule in Vec::from_iter(rules_of(&authorizer, workspace).chain(of_place)) {
                 if self.has_change(plan, &rule.filter).await? {
-                    // A flag or a first plan is a warning, which no review covers.
+                    // A pause or a first plan is a warning, which no review covers.
                     let takes_reviews =
-                        rule.forge_reviews && flag.is_none() && !self.holds_first_plan(workspace).await?;
+                        rule.forge_reviews && !is_paused && !self.holds_first_plan(workspace).await?;
                     needed.insert(self.needed(repository, run, workspace, rule, takes_reviews));
                 }
             }
-            let forecast = Forecast { needs_approval: !needed.is_empty(), is_frozen, flag };
+            let forecast = Forecast { needs_approval: !needed.is_empty(), is_frozen, is_paused };
             found.insert(run.id, (forecast, needed.into_iter().collect()));
         }
         Ok(found)
     }
 
-    /// Whether the plan of the next push is likely to wait as the workspace's first.
+    /// Whether the plan of a merge will wait as the workspace's first, even if it matches the pull request's.
     async fn holds_first_plan(&self, workspace: &Workspace) -> Result<bool, store::Error> {
         let baseline = self.store.baseline(workspace.id).await?;
-        if baseline.has_accepted_plan || baseline.rollout.last_apply.is_some() {
+        if baseline.has_accepted_plan {
             return Ok(false);
         }
         let settings = self.settings.of(workspace).await?.unwrap_or_default();
-        let is_unattended = settings.auto_apply || settings.auto_apply_reviewed;
-        Ok(settings.command_options.confirm_first_plan.unwrap_or(is_unattended))
+        Ok(settings.command_options.confirm_first_plan == Some(true))
     }
 
     /// Who could approve a pull request's plan under a rule. Of its authors, only the one who opened it is known yet.

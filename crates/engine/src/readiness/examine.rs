@@ -261,8 +261,10 @@ impl Context {
     async fn load_settings(&self, subjects: &[Subject<'_>], batch: &mut Batch) -> Result<(), store::Error> {
         let planned: Vec<_> =
             subjects.iter().filter(|one| one.plan.is_some()).map(|one| one.workspace).collect();
-        for (id, flags) in self.store.flags(&workspaces_of(subjects, |one| one.plan.is_some())).await? {
-            batch.workspaces.entry(id).or_default().flags = flags;
+        for (id, reasons) in
+            self.store.pause_reasons(&workspaces_of(subjects, |one| one.plan.is_some())).await?
+        {
+            batch.workspaces.entry(id).or_default().pause = reasons;
         }
         for (id, settings) in self.settings.public(&planned).await? {
             batch.workspaces.entry(id).or_default().settings = Settings {
@@ -271,6 +273,7 @@ impl Context {
                     triggered_runs: settings.auto_apply_run_trigger,
                 },
                 requires_review: settings.auto_apply_reviewed,
+                deletable: settings.command_options.auto_apply_deletes.unwrap_or_default(),
                 confirms_first_plan: settings.command_options.confirm_first_plan,
             };
         }
@@ -323,9 +326,8 @@ impl Context {
         let planned = subjects.iter().filter_map(|subject| {
             let run = subject.run.filter(|run| !run.facts.plan_only)?;
             let plan = subject.plan.or(run.plan.as_ref().filter(|_| run.state.has_waiting_plan()))?;
-            let code = subject.plan.and_then(|_| run.code(batch.fetched_commit(subject)));
-            let doubts = &batch.workspaces.get(&subject.workspace.id)?.baseline.rollout.doubts;
-            Some(Planned { run, plan, code, doubts, needs_reasons: subject.plan.is_some() })
+            let pause = &batch.workspaces.get(&subject.workspace.id)?.pause;
+            Some(Planned { run, plan, pause, needs_reasons: subject.plan.is_some() })
         });
         let (pending, planned): (Vec<_>, Vec<_>) = (pending.into_values().collect(), planned.collect());
         let mut relations = self.relations(&pending, &planned, viewer).await?;
@@ -336,9 +338,7 @@ impl Context {
         let unmatched =
             unmatched.map(|one| (one.entry.run, config.unmatched_dependencies(&one.workspace.name)));
         let mut unmatched: HashMap<_, _> = unmatched.filter(|(_, entries)| !entries.is_empty()).collect();
-        for released in
-            self.waived(&Vec::from_iter(unmatched.keys().copied()), Waiver::Order).await?.into_keys()
-        {
+        for released in self.waived(&Vec::from_iter(unmatched.keys().copied()), Waiver::Order).await? {
             unmatched.remove(&released);
         }
         for (run, entries) in unmatched {
@@ -427,7 +427,7 @@ impl Context {
         let unrecorded = run.confirmed_by.clone().filter(|by| !plan.approvals.is_confirmed_by(by));
         PlanSnapshot {
             basis: plan.basis.as_deref().cloned(),
-            planned: run.planned(plan.basis.as_deref()),
+            profile: run.profile(plan.basis.as_deref()),
             facts: plan.facts.clone(),
             review: plan.reviewed.as_ref().map(|one| Review {
                 number: one.pull_request.number,

@@ -4,9 +4,9 @@
 pub(crate) mod caches;
 pub(crate) mod controls;
 pub(crate) mod examine;
-mod flags;
 mod order;
 mod overrides;
+mod pause_spread;
 pub(crate) mod policy_versions;
 mod stamp;
 pub(crate) mod stamp_changes;

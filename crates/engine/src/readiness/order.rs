@@ -6,9 +6,8 @@ use std::sync::Arc;
 use authz::Principal;
 use lifecycle::access::Action;
 use lifecycle::claims::{Claim, Ground};
-use lifecycle::doubts::{Code, Doubts};
-use lifecycle::flag::Flag;
 use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::pause::PauseReason;
 use lifecycle::readiness::{HIDDEN, Relations, Tracking};
 use lifecycle::rollout::{self, Blocker, OrderedRun};
 use lifecycle::{Consent, State, inputs};
@@ -23,12 +22,18 @@ use crate::repositories::Live;
 pub(super) struct Planned<'a> {
     pub(super) run: &'a Run,
     pub(super) plan: &'a PlanSummary,
-    /// `None` if only its ending matters, or it does not come from git.
-    pub(super) code: Option<Code>,
-    /// The unsuccessful revisions of its own workspace.
-    pub(super) doubts: &'a Doubts,
+    /// The reasons of its workspace's pause.
+    pub(super) pause: &'a [PauseReason],
     /// False if only its ending matters.
     pub(super) needs_reasons: bool,
+}
+
+impl Planned<'_> {
+    /// The workspaces from which a pause has spread to it.
+    fn pause_origins(&self) -> impl Iterator<Item = WorkspaceId> {
+        let made_under = self.plan.basis.iter().flat_map(|basis| &basis.pause);
+        self.pause.iter().chain(made_under).filter_map(|reason| reason.origin)
+    }
 }
 
 /// The names of other workspaces, as one user may see them.
@@ -67,13 +72,7 @@ impl Context {
         let before: Vec<_> = pending.iter().map(|run| preceding(dependencies, run)).collect();
         let mut around: Vec<_> = planned
             .iter()
-            .map(|one| {
-                if one.code.is_some() && one.run.options.undoes.is_none() || one.run.facts.destroy {
-                    preceding(dependencies, one.run)
-                } else {
-                    Vec::new()
-                }
-            })
+            .map(|one| if one.run.facts.destroy { preceding(dependencies, one.run) } else { Vec::new() })
             .collect();
         for (one, ids) in planned.iter().zip(&mut around).filter(|(one, _)| one.run.facts.destroy) {
             ids.extend(Box::pin(self.left_behind_by(one.run.workspace)).await?);
@@ -82,7 +81,8 @@ impl Context {
         let of_pending = Vec::from_iter(before.iter().flatten().copied().collect::<HashSet<_>>());
         let claims = self.claims(planned).await?;
         let claimants = claims.iter().filter_map(|(_, claim)| claim.workspace);
-        let of_planned = around.iter().flatten().copied().chain(read).chain(claimants);
+        let origins = planned.iter().flat_map(Planned::pause_origins);
+        let of_planned = around.iter().flatten().copied().chain(read).chain(claimants).chain(origins);
         let of_planned = Vec::from_iter(of_planned.collect::<HashSet<_>>());
         let mut progress = self.store.progress(&of_pending).await?;
         for (id, upstream) in progress.iter_mut().filter(|(_, upstream)| upstream.unproven_since.is_some()) {
@@ -93,14 +93,7 @@ impl Context {
             }
         }
         let standings = self.store.baselines(&of_planned).await?;
-        let examined = planned.iter().filter(|one| one.needs_reasons).map(|one| (one.run, one.plan));
-        let flags = Box::pin(self.flags_above(&Vec::from_iter(examined))).await?;
-        let of_flags = Vec::from_iter(flags.values().flatten().map(|(upstream, _)| upstream.workspace));
-        let names = self.names_for(viewer, [of_pending, of_planned, of_flags].concat()).await?;
-        for (run, flags) in flags {
-            let named = flags.into_iter().map(|(one, name)| (names.of(one.workspace, &name), one.flag));
-            found.entry(run).or_default().flags = named.collect();
-        }
+        let names = self.names_for(viewer, [of_pending, of_planned].concat()).await?;
         for (run, claim) in claims {
             let other = claim.workspace.and_then(|id| standings.get(&id));
             let name = other.map_or_else(|| HIDDEN.to_owned(), |other| names.of(other.id, &other.name));
@@ -116,38 +109,24 @@ impl Context {
             found.entry(run.id).or_default().blockers =
                 blockers.map(|(id, blocker)| (names.of(id, &progress[&id].name), blocker)).collect();
         }
-        for (Planned { run, plan, code, doubts, .. }, ids) in planned.iter().zip(around) {
-            let relations = found.entry(run.id).or_default();
+        for (one, ids) in planned.iter().zip(around) {
+            let relations = found.entry(one.run.id).or_default();
             let version = |id| Some(standings.get(&id)?.baseline.rollout.outputs_changed_at);
-            relations.changed_input = inputs::first_changed(&plan.inputs, version)
+            relations.changed_input = inputs::first_changed(&one.plan.inputs, version)
                 .map(|input| names.of(input.workspace, &input.name));
-            for other in ids.iter().filter_map(|id| standings.get(id)) {
-                let name = || names.of(other.id, &other.name);
-                if run.facts.destroy {
-                    relations.dependents.extend(other.has_resources().then(name));
-                } else if let Some(code) = code {
-                    let suspicions = other.baseline.rollout.doubts.about(run.seq, code, doubts);
-                    relations.suspicions.extend(suspicions.map(|suspicion| (name(), suspicion)));
-                }
-            }
+            let dependents =
+                ids.iter().filter_map(|id| standings.get(id)).filter(|other| other.has_resources());
+            relations.dependents = dependents.map(|other| names.of(other.id, &other.name)).collect();
             relations.dependents.sort();
             relations.dependents.dedup();
+            let origins =
+                one.pause_origins().filter(|id| !names.0.contains(id)).filter_map(|id| standings.get(&id));
+            relations.pause_origins = origins.map(|origin| (origin.id, origin.name.clone())).collect();
         }
-        let is_affected =
-            |one: &Relations| !(one.blockers.is_empty() && one.suspicions.is_empty() && one.flags.is_empty());
-        let releasable = Vec::from_iter(found.iter().filter(|(_, one)| is_affected(one)).map(|(id, _)| *id));
-        let changes =
-            HashMap::<_, _>::from_iter(planned.iter().map(|one| (one.run.id, one.run.options.change)));
-        for (released, at) in self.waived(&releasable, Waiver::Order).await? {
-            let relations = found.entry(released).or_default();
-            relations.blockers.clear();
-            relations.suspicions.clear();
-            // An override names the run of its own change upstream, and no other stop or undo.
-            let change = changes.get(&released).copied().flatten();
-            let was_named = |flag: &Flag| {
-                flag.kind.is_stop() && change.is_some() && flag.change == change && flag.at <= at
-            };
-            relations.flags.retain(|(_, flag)| !was_named(flag));
+        let blocked =
+            Vec::from_iter(found.iter().filter(|(_, one)| !one.blockers.is_empty()).map(|(id, _)| *id));
+        for released in self.waived(&blocked, Waiver::Order).await? {
+            found.entry(released).or_default().blockers.clear();
         }
         Ok(found)
     }
@@ -159,7 +138,7 @@ impl Context {
         let destructions = Vec::from_iter(destructions.filter(|(_, destruction)| !destruction.is_empty()));
         // A person who confirms sees what the plan destroys.
         let is_unchecked = |one: &&Planned<'_>| {
-            one.plan.claim_warnings.is_none()
+            one.plan.preview_warnings.is_none()
                 && one.plan.facts.counts.destructions > 0
                 && one.run.facts.consent != Consent::None
         };

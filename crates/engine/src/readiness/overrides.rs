@@ -1,9 +1,8 @@
 //! Which overrides still count. An override is consent, so it lapses with its person.
 
-use std::collections::HashMap;
+use std::collections::HashSet;
 
 use authz::Principal;
-use jiff::Timestamp;
 use lifecycle::access::Action;
 use lifecycle::approvals::Approvals;
 use lifecycle::id::RunId;
@@ -13,14 +12,14 @@ use store::{Run, Waived, Waiver, Workspace};
 use crate::context::Context;
 
 impl Context {
-    /// Those of the runs for which an override of this requirement counts, each with the time of the last one.
+    /// Those of the runs for which an override of this requirement counts.
     pub(super) async fn waived(
         &self,
         runs: &[RunId],
         waiver: Waiver,
-    ) -> Result<HashMap<RunId, Timestamp>, store::Error> {
+    ) -> Result<HashSet<RunId>, store::Error> {
         let all = self.store.waivers(waiver, runs).await?;
-        Ok(all.iter().filter(|one| self.still_counts(one)).map(|one| (one.run, one.at)).collect())
+        Ok(all.iter().filter(|one| self.still_counts(one)).map(|one| one.run).collect())
     }
 
     pub(crate) async fn has_waiver(&self, run: RunId, waiver: Waiver) -> Result<bool, store::Error> {

@@ -9,12 +9,13 @@ use serde_json::Value;
 use store::{Digest, Settings};
 
 /// The settings that a plan does not depend on, or that another one stands for. Every other setting counts.
-const EXCEPTIONS: [&str; 21] = [
+const EXCEPTIONS: [&str; 22] = [
     "description",
     "notes",
     "auto-apply",
     "auto-apply-run-trigger",
     "auto-apply-reviewed",
+    "auto-apply-deletes",
     "confirm-first-plan",
     "forbid-destroy",
     "assessments-enabled",

@@ -6,7 +6,6 @@ mod accounts;
 mod api_settings;
 pub(crate) mod called;
 mod commits;
-mod declared;
 mod error;
 mod merge;
 mod ports;

@@ -84,18 +84,6 @@ pub trait Git: Send + Sync {
     async fn subject(&self, commit: &str) -> Result<String, git_mirror::Error>;
     /// See [`Mirror::changed_paths`].
     async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, git_mirror::Error>;
-    /// See [`Mirror::files_in`].
-    async fn files_in(
-        &self,
-        _commit: &str,
-        _directories: Option<&[&str]>,
-    ) -> Result<Vec<git_mirror::ListedFile>, git_mirror::Error> {
-        Ok(Vec::new())
-    }
-    /// See [`Mirror::texts`].
-    async fn texts(&self, _files: &[&git_mirror::ListedFile]) -> Result<Vec<String>, git_mirror::Error> {
-        Ok(Vec::new())
-    }
     /// See [`Mirror::merge_base`].
     async fn merge_base(&self, one: &str, other: &str) -> Option<String>;
     /// See [`Mirror::merge`].
@@ -193,18 +181,6 @@ impl Git for Mirror {
 
     async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, git_mirror::Error> {
         Self::changed_paths(self, from, to).await
-    }
-
-    async fn files_in(
-        &self,
-        commit: &str,
-        directories: Option<&[&str]>,
-    ) -> Result<Vec<git_mirror::ListedFile>, git_mirror::Error> {
-        Self::files_in(self, commit, directories).await
-    }
-
-    async fn texts(&self, files: &[&git_mirror::ListedFile]) -> Result<Vec<String>, git_mirror::Error> {
-        Self::texts(self, files).await
     }
 
     async fn merge_base(&self, one: &str, other: &str) -> Option<String> {

@@ -16,7 +16,6 @@ use tokio::time::Instant;
 use vcs_types::{Connection, Refs, TagFilter};
 use watcher_rules::{Dependencies, LastRead};
 
-use super::declared::KnownCode;
 use super::ports::{ForgeApi, Git};
 use super::remote::Remote;
 use super::rounds::Rounds;
@@ -323,8 +322,6 @@ pub struct Live {
     command_fetch: watch::Sender<Option<CommandFetch>>,
     /// Held while the runs of a push to many workspaces are recorded.
     pub wide_push: RwLock<()>,
-    /// The blocks of the commits that were searched for claims.
-    pub(super) code: Mutex<KnownCode>,
     /// Held while pull request records are changed.
     pub pull_requests: Mutex<(Ranges, LastRead)>,
 }
@@ -384,18 +381,8 @@ impl Live {
             units_read: Mutex::default(),
             command_fetch: watch::Sender::default(),
             wide_push: RwLock::default(),
-            code: Mutex::default(),
             pull_requests: Mutex::default(),
         }
-    }
-
-    /// See [`KnownCode::of`].
-    pub(crate) async fn code(
-        &self,
-        commit: &str,
-        directories: Option<&BTreeSet<&str>>,
-    ) -> Result<Arc<inventory::Code>, git_mirror::Error> {
-        self.code.lock().await.of(&*self.mirror, commit, directories).await
     }
 
     /// The refs of the last successful fetch.

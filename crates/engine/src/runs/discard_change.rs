@@ -11,7 +11,7 @@ use crate::request::check_text;
 use crate::{Engine, Refusal, RunAction};
 
 impl Engine {
-    /// Discards a run of a change. If that is not possible, as when a later push has replaced it, this flags its workspace
+    /// Discards a run of a change. If that is not possible, as when a later push has replaced it, this pauses its workspace
     /// instead, which ends the confirmations of the plans that may contain its code.
     ///
     /// # Errors
@@ -27,22 +27,25 @@ impl Engine {
             return Ok(());
         };
         let (run, workspace) = self.run_for(caller, run, Action::Discard).await?;
+        if self.authorize_on(caller, &run, &workspace, Action::Apply).is_err() {
+            return Err(refusal);
+        }
         let store = &self.context.store;
         let is_undecided = !store.undecided_runs(&[&run]).await?.is_empty();
         if !is_undecided && !self.goes_on_downstream(&run).await? {
             return Err(refusal);
         }
         let note = self.note(caller, &run, &workspace, "Discarded the change", comment.as_deref());
-        let flag =
+        let stop =
             RunWrite::Refusal { run: run.id, intent: Intent::Refusal, by: caller.name(), at: self.now() };
-        store::audited_as("run.flag", store.record_together(vec![flag])).await.map_err(Refusal::of_record)?;
+        store::audited_as("run.flag", store.record_together(vec![stop])).await.map_err(Refusal::of_record)?;
         store::unaudited(store.create(note)).await?;
         if run.state.is_final() && is_undecided {
             return Ok(());
         }
         let state = run.state.name();
         Err(Refusal::Conflict(format!(
-            "the run is {state}, but the workspace is flagged, so later plans here and downstream wait for a person"
+            "the run is {state}, but the workspace is paused, so its later plans wait for a person"
         )))
     }
 

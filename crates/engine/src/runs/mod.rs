@@ -9,6 +9,7 @@ mod delete_workspaces;
 mod destroy;
 mod discard_change;
 pub(crate) mod ending;
+mod pause;
 pub(crate) mod pinning;
 pub(crate) mod queue;
 mod refresh;

@@ -54,7 +54,7 @@ impl RunRequest {
 }
 
 impl Engine {
-    /// Plans a run again, and returns the run that takes its place. This is no "no" to its code, but a warning that no one has decided on stays.
+    /// Plans a run again, and returns the run that takes its place. This starts no pause.
     ///
     /// # Errors
     /// [`Refusal`] unless the caller may discard the run and queue one, or if the run is plan-only or its apply has started.

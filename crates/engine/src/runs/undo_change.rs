@@ -1,4 +1,4 @@
-//! Records an undo whole: its flags, its runs, and the end of the runs that the change still has.
+//! Records an undo whole: its pauses, its runs, and the end of the runs that the change still has.
 
 use authz::Principal;
 use lifecycle::access::Action;
@@ -14,8 +14,6 @@ use crate::{Engine, Refusal};
 pub struct UndoPart {
     /// The run to take back, if there is earlier code to restore.
     pub undoes: Option<RunId>,
-    /// The run with which another user already takes it back. The caller gets a flag of their own, which that user cannot withdraw.
-    pub joins: Option<RunId>,
     /// The change's runs that may still be applied, by themselves or by a later run.
     pub stops: Vec<RunId>,
 }
@@ -48,11 +46,7 @@ impl Engine {
         let _withheld = self.withhold(caller, &stopped).await?;
         let mut results = Vec::new();
         let mut prepared = Vec::new();
-        let mut joined = Vec::new();
         for part in parts {
-            if let Some(undo) = part.joins {
-                joined.extend(Box::pin(self.join_undo(caller, undo, audit)).await?);
-            }
             let mut result = UndoResult::default();
             if let Some(run) = part.undoes {
                 result.queued = Some(match Box::pin(self.prepare_undo(caller, run, change)).await {
@@ -69,13 +63,10 @@ impl Engine {
         }
         let runs = Vec::from_iter(prepared.iter().map(|(one, _)| one));
         loop {
-            let mut writes = joined.clone();
+            let mut writes = Vec::new();
             for (part, result) in parts.iter().zip(&mut results) {
-                // A discarded undo withdraws its flag, which must leave that of a stop.
-                let intent =
-                    if matches!(result.queued, Some(Ok(_))) { Intent::Refusal } else { Intent::Undo };
                 for run in &part.stops {
-                    match Box::pin(self.stop_for_undo(caller, *run, intent)).await {
+                    match Box::pin(self.stop_for_undo(caller, *run, change)).await {
                         Ok(write) => {
                             let event = audit(*run, Some(write.event().unwrap_or(Event::Discard)));
                             writes.push(RunWrite::Audited(Box::new(event), Box::new(write)));
@@ -94,31 +85,17 @@ impl Engine {
         }
     }
 
-    /// A user who may only plan says no to nothing.
-    async fn join_undo(
-        &self,
-        caller: Principal<'_>,
-        undo: RunId,
-        audit: UndoAudit<'_>,
-    ) -> Result<Option<RunWrite>, Refusal> {
-        let (run, workspace) = self.run_for(caller, undo, Action::Read).await?;
-        let may_apply = self.authorize_on(caller, &run, &workspace, Action::Apply).is_ok();
-        Ok(run.options.undoes.filter(|_| may_apply).map(|undone| {
-            let write = RunWrite::JoinUndo { run: undo, by: caller.name(), at: self.now() };
-            RunWrite::Audited(Box::new(audit(undone.run, None)), Box::new(write))
-        }))
-    }
-
     /// An apply that has started is left to finish.
     async fn stop_for_undo(
         &self,
         caller: Principal<'_>,
         run: RunId,
-        intent: Intent,
+        change: ChangeId,
     ) -> Result<RunWrite, Refusal> {
         let (run, workspace) = self.run_for(caller, run, Action::Read).await?;
         let event = stopping_event(&run);
         self.authorize_on(caller, &run, &workspace, event.and_then(Action::of).unwrap_or(Action::Discard))?;
+        let intent = self.context.intent_of(&caller.name(), &run, Intent::Undo(change)).await?;
         let Some(event) = event else {
             return Ok(RunWrite::Refusal { run: run.id, intent, by: caller.name(), at: self.now() });
         };

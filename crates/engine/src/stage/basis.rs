@@ -4,6 +4,7 @@ use std::io::BufReader;
 use std::path::Path;
 
 use lifecycle::baseline::{Basis, Fingerprints, Values};
+use lifecycle::own_values::OwnValues;
 use lifecycle::{Consent, StageError};
 use runner::RunDir;
 use runner::run_files::{blocking, open_optional};
@@ -24,6 +25,7 @@ pub(super) async fn of_plan(
     plan: &PlanSummary,
     target: Option<Target>,
     has_resources: bool,
+    own_values: Option<OwnValues>,
 ) -> Result<Basis, StageError> {
     let settings = settings_of(context, run)?;
     let refs = context.repositories.refs_of(run.workspace);
@@ -45,7 +47,8 @@ pub(super) async fn of_plan(
         accepts_new_state: run.options.allow_new_state && run.facts.consent == Consent::Creator,
         is_discovered: is_discovered(context, run).await?,
         team_values: Box::pin(context.settings.team_values_of(run, &settings)).await?,
-        follows: baseline.rollout.doubts.proven().map(str::to_owned),
+        follows: baseline.rollout.proven.clone(),
+        own_values,
         ..selection.basis(&baseline.fingerprints)
     };
     if settings.source.is_some() && !is_from_source(run) {

@@ -1,21 +1,23 @@
 //! Records what a plan imports, and finds who else claims what it destroys. See [`lifecycle::claims`].
 
 use inventory::PlannedObjects;
+use lifecycle::RunCause;
 use lifecycle::claims::{Destruction, Import};
-use lifecycle::id::ConfigurationVersionId;
+use lifecycle::evidence::MergedPullRequest;
+use lifecycle::id::RunId;
 use review::Transfer;
 use store::{Run, Workspace};
+use watcher_rules::PullRequest;
 
-use super::handovers;
 use crate::context::Context;
 use crate::search_index;
 
-/// Does nothing for a plan that neither imports nor destroys.
+/// `merged` are the pull requests that the plan puts into effect. Does nothing for a plan that neither imports nor destroys.
 pub(super) async fn of(
     context: &Context,
     run: &Run,
     workspace: &Workspace,
-    configuration: Option<ConfigurationVersionId>,
+    merged: &[MergedPullRequest],
     transfers: Vec<Transfer>,
 ) -> Result<Destruction, store::Error> {
     let mut destruction = Destruction::default();
@@ -26,10 +28,11 @@ pub(super) async fn of(
     let scope = workspace.organization.to_string();
     let PlannedObjects { destroyed, imported } =
         async_util::blocking(move || PlannedObjects::of(transfers, &scope)).await;
-    if !imported.is_empty() && !run.facts.plan_only {
+    let is_proposed = run.facts.cause == RunCause::PullRequest;
+    if !imported.is_empty() && (is_proposed || !run.facts.plan_only) {
         let import =
             Import { workspace: run.workspace, at: context.now(), is_unfinished: true, objects: imported };
-        store.record_import(run.id, import).await?;
+        store.record_import(run.id, import, is_proposed).await?;
     }
     if destroyed.is_empty() {
         return Ok(destruction);
@@ -41,8 +44,10 @@ pub(super) async fn of(
         destruction.objects.extend(object.keys.iter().map(|key| (key.clone(), address.clone())));
     }
 
-    // The code, the plans and the states are read in the order in which an import passes them, so that none slips through.
-    let of_code = Box::pin(handovers::of(context, run, workspace, configuration, &destroyed)).await?;
+    // The plans and the states are read in the order in which an import passes them, so that none slips through.
+    let proposed = plans_of_pull_requests(context, run, merged).await?;
+    let related =
+        store.related_imports(run.options.change.filter(|_| !run.facts.plan_only), &proposed).await?;
     let under_way = store.imports_under_way(run.created_at).await?;
     Box::pin(search_index::catch_up(context)).await?;
     let mut holders = store.holders(&Vec::from_iter(destruction.objects.keys().map(String::as_str))).await?;
@@ -61,8 +66,25 @@ pub(super) async fn of(
         }
     }
     destruction.add_imports(run.workspace, run.created_at, &under_way);
-    for ((other, ground), keys) in of_code {
-        destruction.claim(ground, other, keys.iter().map(String::as_str));
-    }
+    destruction.add_related(run.workspace, &related);
     Ok(destruction)
+}
+
+/// The current plans, in every workspace, of these pull requests and of the one that the run plans.
+async fn plans_of_pull_requests(
+    context: &Context,
+    run: &Run,
+    merged: &[MergedPullRequest],
+) -> Result<Vec<RunId>, store::Error> {
+    let Some(commit) = &run.options.commit else { return Ok(Vec::new()) };
+    let own = commit.pull_request().map(|link| link.number);
+    let mut plans = Vec::new();
+    for number in merged.iter().map(|one| one.number).chain(own) {
+        let record =
+            context.store.tracked_named::<PullRequest>(&commit.repository, &number.to_string()).await?;
+        plans.extend(
+            record.iter().flat_map(|record| record.plans.values()).filter_map(|entry| entry.progress.run()),
+        );
+    }
+    Ok(plans)
 }

@@ -43,7 +43,7 @@ pub(crate) async fn closing_message(
     match (&update.failure, &update.plan) {
         _ if ended.failure().is_some() => Ok(Vec::new()),
         (Some(why), _) => Ok(vec![format!("Error: {why}")]),
-        (None, Some(plan)) => context.confirmation_notice(run, plan).await,
+        (None, Some(plan)) => Ok(Vec::from_iter(context.confirmation_notice(run, plan).await?)),
         (None, None) => Ok(Vec::new()),
     }
 }

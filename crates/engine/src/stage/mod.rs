@@ -12,7 +12,6 @@ mod claims;
 mod conclusion;
 mod configuration;
 mod failure;
-mod handovers;
 mod inputs;
 pub(crate) mod job;
 mod keyless_plan;
@@ -119,6 +118,13 @@ pub(crate) async fn conclude(
     job: Job,
     ended: &Ended,
 ) -> Result<Conclusion, StageError> {
+    // The apply may end a pause, which must have spread by then.
+    if job == Job::Stage(Stage::Apply)
+        && let Err(error) = Box::pin(context.spread_pauses_around(run.workspace)).await
+        && error.is_transient()
+    {
+        return Err(error.into());
+    }
     let concluded = match job {
         Job::Fetch => plan::conclude_fetch(context, run, ended).await,
         Job::Stage(Stage::Plan) => plan::conclude(context, run, ended).await,

@@ -3,12 +3,13 @@
 use executor::{ExecutionResult, Outcome};
 use futures::future::try_join;
 use lifecycle::baseline::PolicySets;
+use lifecycle::own_values::OwnValues;
 use lifecycle::readiness::HIDDEN;
 use lifecycle::{Event, Execution, Failure, PlanOutcome, Stage, StageError};
-use review::Summary;
+use review::{Summary, Transfer};
 use runner::steps::PLAN;
 use runner::{Ended, RunDir};
-use store::{Run, RunUpdate};
+use store::{Run, RunUpdate, Workspace};
 
 use super::conclusion::Conclusion;
 use super::configuration::store_configuration;
@@ -108,6 +109,12 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         _ => outcome,
     };
     let transfers = plan.as_mut().map(|plan| std::mem::take(&mut plan.file.transfers)).unwrap_or_default();
+    let deletions = plan.as_mut().map(|plan| std::mem::take(&mut plan.file.deletions)).unwrap_or_default();
+    // A repair applies no code.
+    let declared = plan
+        .as_mut()
+        .and_then(|plan| plan.file.variables.take())
+        .filter(|_| run.options.state_edit.is_none());
     let (mut plan, remote_states) = plan.map(|plan| (plan.summary(found), plan.file.remote_states)).unzip();
     if let Some(plan) = plan.as_mut().filter(|_| outcome != PlanOutcome::Failed)
         && let Some(json) = plan.plan_json
@@ -116,8 +123,9 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         plan.reviewed = reviewed::compare(context, run, json).await?.map(Box::new);
         plan.changed_versions = Box::pin(changed_versions::of(context, run, plan)).await?;
         let code = configuration_version.or(run.configuration_version);
+        let own_values = Box::pin(context.settings.own_values(workspace, declared)).await?;
         if !run.facts.plan_only || run.facts.cause.is_assessment() {
-            let mut basis = basis::of_plan(context, run, plan, target, had_resources).await?;
+            let mut basis = basis::of_plan(context, run, plan, target, had_resources, own_values).await?;
             if !run.facts.plan_only {
                 basis.ancestry = Box::pin(ancestry::of(context, run, code)).await?;
                 basis.provenance = Box::pin(provenance::of(context, run)).await?;
@@ -126,18 +134,19 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
                 basis.pull_requests =
                     Box::pin(merges::since_last_success(context, run, basis.follows.as_deref())).await?;
                 basis.also_undoes = Box::pin(context.also_undone_by(run)).await?;
-                basis.destruction = Box::pin(claims::of(context, run, workspace, code, transfers)).await?;
-                basis.flags = context.store.flags_of(run.workspace).await?;
-                let mut upstream = Box::pin(context.upstream_flags(&[run.workspace])).await?;
-                basis.upstream_flags = upstream.remove(&run.workspace).unwrap_or_default();
+                basis.destruction =
+                    Box::pin(claims::of(context, run, workspace, &basis.pull_requests, transfers)).await?;
+                basis.deletions = Box::pin(unattended_deletions(context, run, deletions)).await?;
+                if plan.facts.has_changes {
+                    Box::pin(context.spread_pauses_to_plan(run.workspace)).await?;
+                }
+                basis.pause = context.store.pause_reasons_of(run.workspace).await?;
                 basis.policy_sets = Some(PolicySets::default());
             }
             plan.basis = Some(Box::new(basis));
         } else {
-            // The readers of a pull request may not be allowed to know the other workspace.
-            let claims = Box::pin(claims::of(context, run, workspace, code, transfers)).await?.claims;
-            plan.claim_warnings =
-                Some(claims.iter().map(|claim| text::sentence(&claim.warning(HIDDEN))).collect());
+            let warnings = preview_warnings(context, run, workspace, transfers, own_values);
+            plan.preview_warnings = Some(Box::pin(warnings).await?);
         }
         let (approvals, note) = Box::pin(approvals_of(context, run, workspace, code, plan)).await?;
         *plan.approvals = approvals;
@@ -149,6 +158,40 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     let update = RunUpdate { configuration_version, plan, notes, failure, ..RunUpdate::default() };
     let policies = !run.facts.cause.is_assessment() && context.authorizer().has_policies(workspace);
     Ok(Conclusion::of(Event::PlanEnded { outcome, policies }, update))
+}
+
+/// The addresses to compare with `auto_apply_deletes`, with secrets masked. No other plan needs them.
+async fn unattended_deletions(
+    context: &Context,
+    run: &Run,
+    mut addresses: Vec<String>,
+) -> Result<Vec<String>, store::Error> {
+    if addresses.is_empty() || run.facts.destroy || !run.origin().is_automatic() {
+        return Ok(Vec::new());
+    }
+    let mask = context.outbound_mask(run).await?;
+    addresses.iter_mut().for_each(|address| mask.address(address));
+    Ok(addresses)
+}
+
+/// What would make the plan of a plan-only run wait, if it could be applied.
+async fn preview_warnings(
+    context: &Context,
+    run: &Run,
+    workspace: &Workspace,
+    transfers: Vec<Transfer>,
+    own_values: Option<OwnValues>,
+) -> Result<Vec<String>, store::Error> {
+    // The readers of a pull request may not be allowed to know the other workspace.
+    let claims = claims::of(context, run, workspace, &[], transfers).await?.claims;
+    let mut warnings = Vec::from_iter(claims.iter().map(|claim| text::sentence(&claim.warning(HIDDEN))));
+    for (name, shift) in context.store.baseline(run.workspace).await?.own_shifts(own_values.as_ref()) {
+        warnings.push(format!(
+            "The workspace's value of {}, so the apply will need confirmation.",
+            shift.of(&name)
+        ));
+    }
+    Ok(warnings)
 }
 
 /// The plan that an `after_plan` hook has rejected, or that failed after generating configuration. It is only displayed, so the run

@@ -1,4 +1,4 @@
-//! Finds out what a plan's code means for its workspace's [flags](lifecycle::flag).
+//! Finds out what a plan's code means for its workspace's [pause](lifecycle::pause).
 
 use lifecycle::StageError;
 use lifecycle::access::Action;
@@ -29,19 +29,13 @@ pub(super) async fn of(context: &Context, run: &Run) -> Result<Provenance, Stage
     if store.configuration_versions_with(applied.as_slice()).await?.values().any(replaces) {
         return Ok(Provenance::Older);
     }
-    let is_current = if settings_of(context, run)?.source.is_some() {
-        if own.created_by.is_some() {
-            return Ok(Provenance::Uploaded);
-        }
-        // The source may have changed since any earlier run, but the user said no to this very code.
-        let flags = store.flags_of(run.workspace).await?;
-        flags
-            .iter()
-            .any(|flag| flag.kind.is_refusal() && flag.run.is_some_and(|stopped| id == stopped.sibling()))
-    } else {
-        !store.current_configuration_version(run.workspace).await?.as_ref().is_some_and(replaces)
-    };
-    Ok(if is_current { Provenance::Current } else { Provenance::Other })
+    if settings_of(context, run)?.source.is_some() {
+        // The source may have changed since the run that read it.
+        return Ok(if own.created_by.is_some() { Provenance::Uploaded } else { Provenance::Other });
+    }
+    let is_replaced =
+        store.current_configuration_version(run.workspace).await?.as_ref().is_some_and(replaces);
+    Ok(if is_replaced { Provenance::Other } else { Provenance::Current })
 }
 
 /// Whether a user's run has an upload of a user who may apply, and no run of that upload has been decided on.

@@ -55,7 +55,7 @@ pub async fn cancel_unfinished_runs(
         Recovery::Adoption => "recovered with `signalbox storage adopt`".to_owned(),
     };
     store.record_audit(recovery.audit_event()).await?;
-    store.flag_restored(None, now).await?;
+    store.pause_restored(None, now).await?;
     hold_tokens(store, now).await?;
     note_lost_comments(store, recovery, now).await?;
     let lost = store.lost_applies().await?;

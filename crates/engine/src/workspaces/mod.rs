@@ -7,6 +7,7 @@ pub(crate) mod freezes;
 mod last_settings;
 pub(crate) mod layers;
 mod new_runs;
+mod own_values;
 mod pools;
 mod relations;
 mod removed;

@@ -262,6 +262,13 @@ fn put(
     Ok(())
 }
 
+impl PublicSettings {
+    /// Whether any setting applies plans without a confirmation.
+    pub const fn auto_applies(&self) -> bool {
+        self.auto_apply || self.auto_apply_run_trigger || self.auto_apply_reviewed
+    }
+}
+
 impl WorkspaceSettings {
     /// Returns the run's settings snapshot, falling back to its workspace's current settings.
     pub(crate) async fn of_run(&self, run: &Run) -> Result<Option<Settings>, store::Error> {

@@ -103,6 +103,12 @@ impl Slot {
         Self::new(variable.category, &variable.key)
     }
 
+    /// The name of the Terraform variable, if it is one.
+    pub(super) fn into_input(self) -> Option<String> {
+        let Self(category, name) = self;
+        (category == VariableCategory::Terraform).then_some(name)
+    }
+
     /// Why no team may set it in a workspace of the config file, phrased to follow "because".
     pub fn reserved(&self) -> Option<String> {
         let Self(category, name) = self;

@@ -125,7 +125,7 @@ fn each_destroy_sees_what_the_other_workspace_has_done_since_the_last() {
     let preview = || {
         script(&world, "delete", &role(1));
         let run = daemon.reaches(daemon.queue("net", &plan_only()), State::PlannedAndFinished);
-        run.plan.unwrap().claim_warnings.unwrap()
+        run.plan.unwrap().preview_warnings.unwrap()
     };
     assert_eq!(preview(), ["The plan destroys a.b, which another workspace also manages."]);
     apply(&world, &daemon, "other", "forget", &role(1));
@@ -152,7 +152,8 @@ fn destroy_that_an_earlier_release_planned_is_not_auto_applied() {
     let workspace = daemon.workspace("guarded");
     let runs = [(&run_now, &workspace)];
     let found = daemon.wait("its readiness", daemon.engine().readiness(Principal::User("operator"), &runs));
-    let expected = "the plan destroys resources, and was made before Signalbox checked whether other workspaces need them";
+    let expected =
+        "the plan destroys resources that other workspaces may need, and was made before an upgrade";
     assert_eq!(Vec::from_iter(found.unwrap()[0].warnings().map(ToString::to_string)), [expected]);
     assert_eq!(run_now.state, State::PolicyChecked);
     daemon.act(run, RunAction::Apply);

@@ -100,3 +100,13 @@ pub(super) fn background(reason: &Reason, readiness: &Readiness) -> Option<Strin
         _ => None,
     }
 }
+
+/// Says how the pause that holds a plan ends.
+pub(super) fn end_of_pause(readiness: &Readiness) -> Option<&'static str> {
+    let is_paused = readiness.warnings().any(|one| matches!(one, Reason::Paused { has_ended: false, .. }));
+    is_paused.then_some(if readiness.can_end_pause {
+        "Applying this plan ends the pause."
+    } else {
+        "The pause outlasts this plan, until someone resumes the workspace or applies a plan of its source without options."
+    })
+}

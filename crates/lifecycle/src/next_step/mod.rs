@@ -13,6 +13,8 @@ pub use situation::Situation;
 pub use step::{Audience, NextStep, Offer, QUEUED, Turn};
 pub use tone::Tone;
 
+use std::collections::HashSet;
+
 use crate::access::Action;
 use crate::confirmation::Reason;
 use crate::readiness::Readiness;
@@ -49,6 +51,7 @@ impl NextStep {
             step.notes.extend(
                 readiness.confirmations.iter().filter_map(|reason| decision::background(reason, readiness)),
             );
+            step.notes.extend(decision::end_of_pause(readiness).map(str::to_owned));
             step.notes.extend(readiness.blockers.iter().filter_map(waits::delay_of_apply));
         }
         step.warnings = warnings(readiness);
@@ -97,13 +100,9 @@ fn warnings(readiness: &Readiness) -> Vec<String> {
         Reason::FirstPlan => {
             Some("This is the workspace's first plan. Check it against what already exists.".to_owned())
         }
-        Reason::UnreviewedDestruction => {
-            Some("The plan destroys resources, and no one has reviewed it.".to_owned())
-        }
         other => Some(text::sentence(&other.to_string())),
     });
-    let mut all = Vec::from_iter(outdated.chain(others));
     // Two stops of runs with the same title read alike.
-    all.dedup();
-    all
+    let mut listed = HashSet::new();
+    outdated.chain(others).filter(|warning| listed.insert(warning.clone())).collect()
 }

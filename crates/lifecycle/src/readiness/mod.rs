@@ -18,9 +18,11 @@ pub use snapshot::{
     Tracking, Upload, WorkspaceSnapshot,
 };
 
+use std::collections::HashSet;
+
 use self::standing::Standing;
 use crate::State;
-use crate::approvals::{Approvals, Confirmation, Tally};
+use crate::approvals::{Confirmation, Tally};
 use crate::catalog::{self, Description};
 use crate::confirmation::Reason;
 use crate::consent::Decision;
@@ -55,6 +57,8 @@ pub struct Readiness {
     pub confirmer: Option<String>,
     /// Whether its plan may be auto-applied.
     pub auto_apply: Decision,
+    /// Whether its plan is of the whole current source, without options, so that confirming and applying it ends a pause.
+    pub can_end_pause: bool,
     /// What binds the launch of its apply.
     pub controls: Controls,
 }
@@ -75,11 +79,14 @@ pub fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Readiness {
         _ => {}
     }
     let fetch = blockers.contains(&Blocker::Fetch).then(|| Blocker::Fetch.to_string());
+    let newer_commit = commits::newer(workspace, run);
     Readiness {
+        can_end_pause: newer_commit.is_none()
+            && run.plan.as_ref().is_some_and(|plan| plan.profile.is_plain()),
         controls: Controls { hold: ending.as_ref().map(ToString::to_string).or(fetch), ..controls },
         confirmer: if let Standing::Confirmed(by) = standing { Some(by) } else { None },
         confirmations: reasons,
-        newer_commit: commits::newer(workspace, run),
+        newer_commit,
         dependents: run.relations.dependents.clone(),
         blockers,
         ending,
@@ -175,12 +182,6 @@ impl Readiness {
         self.controls.warnings.iter()
     }
 
-    /// A warning about the plan's changes that keeps it waiting, and that no one has confirmed.
-    pub fn undecided(&self, approvals: &Approvals) -> Option<&Reason> {
-        let is_seen = |reason| approvals.confirmations.iter().any(|one| one.covers(reason));
-        self.confirmations.iter().find(|reason| reason.is_about_changes() && !is_seen(reason))
-    }
-
     /// The first blocker and all missing approvals, or else an unexpected confirmation, phrased to follow "waiting for".
     pub fn waits_for(&self) -> Option<String> {
         let unexpected = || self.confirmations.iter().filter(|reason| reason.is_unexpected());
@@ -202,10 +203,12 @@ impl Readiness {
             .blockers
             .iter()
             .map(move |blocker| (blocker.description(), blocker.to_string(), blocker.remedy(run, workspace)));
-        blockers.chain(self.confirmations.iter().map(move |reason| {
+        let mut listed = HashSet::new();
+        let reasons = self.confirmations.iter().map(move |reason| {
             let description = reason.kind().description();
             (description, confirmation(reason), description.remedy(run, workspace))
-        }))
+        });
+        blockers.chain(reasons.filter(move |(_, words, _)| listed.insert(words.clone())))
     }
 }
 

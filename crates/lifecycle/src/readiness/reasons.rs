@@ -5,7 +5,7 @@ use super::snapshot::{PlanSnapshot, RunSnapshot, Upload, WorkspaceSnapshot};
 use crate::confirmation::Reason;
 use crate::consent::Decision;
 use crate::controls::Controls;
-use crate::flag::{Concern, Flag};
+use crate::deletions::Unlisted;
 use crate::revision::{Ancestry, Arrival, Objection};
 use crate::{Consent, RunCause, State, gate};
 
@@ -16,19 +16,13 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
     }
     let mut all = Vec::from_iter(missing_authorization(workspace, run, plan));
     let after_authorization = all.len();
-    let stored =
-        gate::stored_reasons(&workspace.flags, &workspace.baseline, plan.basis.as_ref(), &plan.planned);
-    let is_of_code =
-        |reason: &Reason| matches!(reason, Reason::Flag(flag) if flag.kind.concern() != Concern::State);
-    let (flags_of_code, of_state): (Vec<_>, Vec<_>) = stored.partition(is_of_code);
-    all.extend(of_state);
+    all.extend(gate::of_baseline(&workspace.baseline, plan.basis.as_ref()));
     let claims = run.relations.claims.iter().cloned();
     all.extend(claims.map(|(name, claim)| Reason::Claimed(name, Box::new(claim))));
     all.extend(first_plan(workspace, run, plan));
     if run.facts.cause == RunCause::Undo {
         all.extend(of_undo(plan));
     } else if !run.entry.is_repair {
-        all.extend(upstream_doubt(workspace, run));
         all.extend(of_code(workspace, run, plan));
     }
     all.extend(commits::replacement(workspace, run).map(Reason::NewerCommit));
@@ -37,8 +31,7 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
         Some(run.controls.lifted(&run.approvals)).filter(|names| !names.is_empty()).map(Reason::FreezeLifted),
     );
     // Last, because what is wrong with this very plan matters more.
-    all.extend(flags_of_code);
-    all.extend(upstream_flags(workspace, run, plan));
+    all.extend(of_pause(workspace, run, plan));
     all.extend(
         plan.review
             .filter(|review| !review.matches)
@@ -74,6 +67,13 @@ const fn relies_on_setting(consent: Consent) -> bool {
     matches!(consent, Consent::WorkspaceSetting | Consent::TriggerSetting)
 }
 
+/// Whether a setting would apply the plan of a push, trigger or schedule, although it matches that of no merged pull request.
+fn is_unseen(run: &RunSnapshot, plan: &PlanSnapshot) -> bool {
+    relies_on_setting(run.facts.consent)
+        && run.origin.is_automatic()
+        && !plan.review.is_some_and(|review| review.matches)
+}
+
 fn missing_authorization(
     workspace: &WorkspaceSnapshot,
     run: &RunSnapshot,
@@ -93,18 +93,14 @@ fn missing_authorization(
     }
 }
 
-/// One warning for each action of a user, which may have flagged several workspaces, and this one too.
-fn upstream_flags(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Vec<Reason> {
-    let own = workspace.flags.iter().chain(plan.basis.iter().flat_map(|basis| &basis.flags));
-    let mut shown = Vec::<&Flag>::from_iter(own.filter(|flag| flag.holds(&plan.planned)));
-    let mut reasons = Vec::new();
-    for (name, flag) in run.relations.flags.iter().filter(|(_, flag)| flag.holds(&plan.planned)) {
-        if !shown.iter().any(|other| other.has_cause_of(flag)) {
-            shown.push(flag);
-            reasons.push(Reason::UpstreamFlag(name.clone(), Box::new(flag.clone())));
+fn of_pause(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Vec<Reason> {
+    let mut all = Vec::from_iter(gate::of_pause(&workspace.pause, plan.basis.as_ref(), &plan.profile));
+    for warning in &mut all {
+        if let Reason::Paused { reason, origin, .. } = warning {
+            *origin = reason.origin.and_then(|id| run.relations.pause_origins.get(&id)).cloned();
         }
     }
-    reasons
+    all
 }
 
 /// Before the first accepted plan there is no baseline, so a wrong state or wrong variables cannot be detected.
@@ -118,10 +114,8 @@ fn first_plan(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnaps
     let is_empty = basis.is_some_and(|basis| basis.is_external && !basis.state.has_resources);
     let is_new_state = relies_on_setting(consent) && is_unused && is_empty;
     // The state may be missing or another workspace's, wherever it is stored.
-    let is_unattended = relies_on_setting(consent)
-        && run.origin.is_automatic()
-        && baseline.rollout.last_apply.is_none()
-        && baseline.applied_code().is_none();
+    let is_unattended =
+        is_unseen(run, plan) && baseline.rollout.last_apply.is_none() && baseline.applied_code().is_none();
     let reasons = [
         workspace
             .settings
@@ -131,19 +125,6 @@ fn first_plan(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnaps
         is_new_state.then_some(Reason::NewExternalState),
     ];
     reasons.into_iter().flatten().collect()
-}
-
-/// Code that this workspace has accepted or succeeded with needs no upstream workspace to vouch for it.
-fn upstream_doubt(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Option<Reason> {
-    let (baseline, key) = (&workspace.baseline, run.commit.as_ref()?.key.as_str());
-    if baseline.verdicts.is_accepted(key) || baseline.rollout.doubts.proven() == Some(key) {
-        return None;
-    }
-    let is_current = commits::newer(workspace, run).is_none();
-    let mut suspicions = run.relations.suspicions.iter();
-    let (name, suspicion) =
-        suspicions.find(|(_, suspicion)| !(is_current && suspicion.spares_current_code))?;
-    Some(Reason::UpstreamDoubt(name.clone(), *suspicion))
 }
 
 /// The workspace has succeeded with an undo's code, and its user knows that it is old. So only its side effects are warnings.
@@ -178,14 +159,15 @@ fn of_code(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot
         || objection.is_some()
             && run.commit.as_ref().is_some_and(|commit| commit.arrival == Some(Arrival::Rollback));
     let destroys = run.facts.destroy || plan.facts.destroys_all;
-    // No pull request shows what new upstream outputs or drift do to accepted code.
-    let is_unreviewed_destruction =
-        lacks_review && run.origin.is_indirect() && plan.facts.counts.destructions > 0 && !destroys;
+    let deleted = basis.map_or(&[][..], |basis| &basis.deletions);
+    // No pattern would lift those two reasons.
+    let unlisted = (is_unseen(run, plan) && !destroys && !is_unreviewed_push)
+        .then(|| Unlisted::among(plan.facts.counts.destructions, deleted, &workspace.settings.deletable));
     let dependents = &run.relations.dependents;
     let reasons = [
         is_unreviewed_push.then_some(Reason::NotReviewed),
         (destroys && relies_on_setting(run.facts.consent)).then_some(Reason::Destroys),
-        is_unreviewed_destruction.then_some(Reason::UnreviewedDestruction),
+        unlisted.flatten().map(Reason::UnreviewedDestruction),
         (!dependents.is_empty()).then(|| Reason::Dependents(dependents.clone())),
         objection.filter(|objection| *objection != Objection::Rollback).map(Reason::Commit),
         (is_rollback || objection == Some(Objection::Rollback))

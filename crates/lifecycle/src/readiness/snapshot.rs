@@ -1,5 +1,7 @@
 //! The inputs of [`of`](super::of).
 
+use std::collections::BTreeMap;
+
 use jiff::{SignedDuration, Timestamp};
 
 use super::blocker::{Lock, LowSpace, Stall};
@@ -8,9 +10,8 @@ use crate::baseline::{Baseline, Basis};
 use crate::claims::Claim;
 use crate::consent::AutoApplySettings;
 use crate::controls::Controls;
-use crate::doubts::Suspicion;
-use crate::flag::{Flag, Planned};
-use crate::id::RunId;
+use crate::id::{RunId, WorkspaceId};
+use crate::pause::{PauseReason, RunProfile};
 use crate::queue::Entry;
 use crate::revision::{Arrival, Revision};
 use crate::rollout;
@@ -32,8 +33,8 @@ pub struct WorkspaceSnapshot {
     pub low_space: Option<LowSpace>,
     /// Whether a push to many workspaces of its repository is being recorded.
     pub is_recording_push: bool,
-    /// Its flags, oldest first.
-    pub flags: Vec<Flag>,
+    /// The reasons of its pause, oldest first.
+    pub pause: Vec<PauseReason>,
     /// What earlier runs established.
     pub baseline: Baseline,
     /// The current settings.
@@ -52,12 +53,14 @@ pub struct Removal {
 }
 
 /// The settings that decide on auto-apply.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Settings {
     /// `auto_apply`.
     pub auto_apply: AutoApplySettings,
     /// `auto_apply_reviewed`.
     pub requires_review: bool,
+    /// `auto_apply_deletes`.
+    pub deletable: Vec<String>,
     /// `confirm_first_plan`, if it is set.
     pub confirms_first_plan: Option<bool>,
 }
@@ -167,7 +170,7 @@ pub struct StampChanges {
     pub is_incomplete: bool,
 }
 
-/// How other workspaces, given by name, affect a run. An override lifts `blockers`, `unmatched`, `suspicions` and earlier `flags`.
+/// How other workspaces, given by name, affect a run. An override lifts `blockers` and `unmatched`.
 #[derive(Debug, Clone, Default)]
 pub struct Relations {
     /// The first workspace that it waits for, and the others that hold it.
@@ -176,10 +179,8 @@ pub struct Relations {
     pub unmatched: Vec<String>,
     /// The first run of its queue, if a failure in another workspace holds that.
     pub held_ahead: Option<RunId>,
-    /// The upstream workspaces that may have failed on its code.
-    pub suspicions: Vec<(String, Suspicion)>,
-    /// The flags of upstream workspaces that reach it.
-    pub flags: Vec<(String, Flag)>,
+    /// The upstream workspaces from which a pause has spread to it, unless the reader may not know them.
+    pub pause_origins: BTreeMap<WorkspaceId, String>,
     /// A workspace whose outputs have changed since its plan read them.
     pub changed_input: Option<String>,
     /// For a destroy plan, the downstream workspaces that have resources.
@@ -219,8 +220,8 @@ pub struct CommitSnapshot {
 pub struct PlanSnapshot {
     /// `None` for a plan of an earlier release.
     pub basis: Option<Basis>,
-    /// What flags depend on.
-    pub planned: Planned,
+    /// What pauses depend on.
+    pub profile: RunProfile,
     /// What it does.
     pub facts: PlanFacts,
     /// How it compares with the plan of a merged pull request.

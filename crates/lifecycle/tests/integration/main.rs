@@ -2,5 +2,6 @@
 #![allow(clippy::unwrap_used, reason = "helpers of tests are tests")]
 
 mod must_never_happen;
+mod pauses;
 mod readiness;
 mod table;

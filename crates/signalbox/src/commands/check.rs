@@ -8,12 +8,15 @@ use cli::paint;
 use config::{Checked, Config, Severity, Source, SystemHost};
 use serde_json::json;
 
+const MAX_NAMED: usize = 5;
+
 /// Reports all errors in the config file and its policy sets, with locations. Warnings do not fail the check.
 pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
     let Checked { findings, config } = Config::check(file, &SystemHost);
     let of_sets =
         config.as_ref().map(|config| check_policy_sets(config.policy_sets.values())).unwrap_or_default();
     let missing = config.as_ref().map(check_local_paths).unwrap_or_default();
+    let advice = Vec::from_iter(config.as_ref().and_then(advice_on_deletions));
     let diagnostics = findings.count(Severity::Error) + of_sets.broken.len();
     let warnings = findings.count(Severity::Warning) + of_sets.warnings.len() + missing.len();
     let exit = if diagnostics == 0 && config.is_some() { Exit::Success } else { Exit::Usage };
@@ -24,6 +27,7 @@ pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
             "policy_sets": of_sets.broken,
             "policy_set_warnings": of_sets.warnings,
             "missing": missing,
+            "advice": advice,
             "errors": findings.count(Severity::Error),
             "warnings": findings.count(Severity::Warning),
             "diagnostics": findings,
@@ -38,6 +42,9 @@ pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
     }
     for warning in of_sets.warnings.iter().chain(&missing) {
         output.note(&format!("{} {warning}\n", output.notes.with(paint::ATTENTION, "warning:")));
+    }
+    for advice in &advice {
+        output.note(&format!("{} {advice}\n", output.notes.with(paint::FAINT, "advice:")));
     }
     for diagnostic in &of_sets.broken {
         output.note(&format!("{} {diagnostic}\n", output.notes.with(paint::BAD, "error:")));
@@ -65,6 +72,19 @@ pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
         }
     }
     Ok(exit)
+}
+
+/// It is no warning, because the default is safe.
+fn advice_on_deletions(config: &Config) -> Option<String> {
+    let lacking = config.workspaces_and_templates().filter(|one| one.lacks_auto_apply_deletes());
+    let names = Vec::from_iter(lacking.map(|one| one.name.clone()));
+    (!names.is_empty()).then(|| {
+        format!(
+            "in {}, a push, trigger or schedule waits for confirmation if it deletes or replaces a resource that no pull request has \
+             shown. List the resources that need none in `auto_apply_deletes`, or set it to []",
+            text::some_listed(&names, MAX_NAMED, "and")
+        )
+    })
 }
 
 /// Reports configured directories and programs that are missing on this machine.

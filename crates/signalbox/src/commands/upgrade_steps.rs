@@ -79,6 +79,12 @@ fn detect(data: &EarlierData, config: &Config, is_in_kubernetes: bool) -> Vec<St
         );
     }
     add(
+        8,
+        &workspaces_where(config, WorkspaceConfig::lacks_auto_apply_deletes),
+        "pushes, triggers or schedules are auto-applied",
+        "list the resources that they may delete or replace in auto_apply_deletes, or such plans wait for confirmation",
+    );
+    add(
         7,
         &workspaces_where(config, shares_temporary_directory),
         "TMPDIR is /tmp",

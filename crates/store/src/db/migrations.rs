@@ -12,7 +12,7 @@ use crate::Error;
 type Step = (i64, &'static str, &'static str);
 
 /// The SQLite migrations, in order. Never edit a released one.
-pub(super) const SQLITE: [Step; 43] = [
+pub(super) const SQLITE: [Step; 44] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -56,6 +56,7 @@ pub(super) const SQLITE: [Step; 43] = [
     (41, "location parts", include_str!("../../migrations/0041_location_parts.sql")),
     (42, "typed results", include_str!("../../migrations/0042_typed_results.sql")),
     (43, "uploaders", include_str!("../../migrations/0043_uploaders.sql")),
+    (44, "pauses", include_str!("../../migrations/0044_pauses.sql")),
 ];
 
 /// Returns the latest schema version that this release supports.
@@ -65,7 +66,7 @@ pub(crate) fn newest_migration() -> i64 {
 
 /// The PostgreSQL migrations. The first creates the schema that SQLite has at the same version.
 #[cfg(any(test, feature = "postgres"))]
-pub(super) const POSTGRES: [Step; 26] = [
+pub(super) const POSTGRES: [Step; 27] = [
     (18, "schema", include_str!("../../migrations/postgres/0018_schema.sql")),
     (19, "cluster", include_str!("../../migrations/postgres/0019_cluster.sql")),
     (20, "audit", include_str!("../../migrations/postgres/0020_audit.sql")),
@@ -92,6 +93,7 @@ pub(super) const POSTGRES: [Step; 26] = [
     (41, "location parts", include_str!("../../migrations/postgres/0041_location_parts.sql")),
     (42, "typed results", include_str!("../../migrations/postgres/0042_typed_results.sql")),
     (43, "uploaders", include_str!("../../migrations/postgres/0043_uploaders.sql")),
+    (44, "pauses", include_str!("../../migrations/postgres/0044_pauses.sql")),
 ];
 
 pub(super) fn migrator(steps: &[Step]) -> Migrator {

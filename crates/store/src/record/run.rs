@@ -6,18 +6,17 @@ use std::sync::LazyLock;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::approvals::{Approvals, Contributions};
 use lifecycle::baseline::Basis;
-use lifecycle::doubts::Code;
-use lifecycle::flag::Planned;
 use lifecycle::id::{AgentPoolId, ChangeId, ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::inputs::Input;
+use lifecycle::pause::{Purpose, RunProfile};
 use lifecycle::readiness::Stall;
-use lifecycle::revision::{Provenance, Revision};
+use lifecycle::revision::{Code, Provenance, Revision};
 use lifecycle::rollout::{Initiator, OrderedRun};
 use lifecycle::state_edit::StateEdit;
 use lifecycle::turns::Lane;
 use lifecycle::undo::Undone;
 use lifecycle::{
-    Consent, Facts, Failure, PlanFacts, PlanOptions, Refresh, RunCause, RunVariable, Stage, State, queue,
+    Facts, Failure, PlanFacts, PlanOptions, Refresh, RunCause, RunVariable, Stage, State, queue,
 };
 use serde::{Deserialize, Serialize};
 
@@ -201,25 +200,32 @@ impl Run {
         }
     }
 
-    /// What flags depend on, if its plan has this basis.
-    pub fn planned(&self, basis: Option<&Basis>) -> Planned {
-        Planned {
-            run: Some(self.id),
-            seq: self.seq,
-            queued_at: self.created_at,
+    /// What its apply does.
+    pub fn purpose(&self) -> Purpose {
+        match (&self.options.state_edit, &self.options.undoes) {
+            (Some(edit), _) => Purpose::Repair(edit.to_string()),
+            (None, Some(undone)) => Purpose::Undo(undone.run),
+            _ if self.facts.destroy => Purpose::Destroy,
+            _ if self.options.plan.refresh_only => Purpose::Refresh,
+            _ => Purpose::Code,
+        }
+    }
+
+    /// What pauses depend on, if its plan has this basis.
+    pub fn profile(&self, basis: Option<&Basis>) -> RunProfile {
+        RunProfile {
+            id: Some(self.id),
+            change: self.options.change,
+            title: self.title(),
             creator: self.created_by.clone(),
             creator_may_apply: self.facts.queued_with_apply_right,
-            is_confirmed_in_advance: self.facts.consent == Consent::Creator,
-            is_automatic: self.facts.cause.is_automatic(),
-            is_one_of_many: self.options.change.is_some() && self.options.follows.is_none(),
-            is_destroy: self.facts.destroy,
-            is_repair: self.options.state_edit.is_some(),
-            undoes: self.options.undoes.as_deref().cloned(),
-            names_resources: self.is_partial() || !self.options.plan.replace_addrs.is_empty(),
-            refresh: self.refresh(),
-            variables: self.options.variable_names.clone(),
+            purpose: self.purpose(),
             provenance: self.provenance_with(basis),
-            is_new_upload: basis.is_some_and(|basis| basis.is_new_upload),
+            has_newer_commit: basis.is_some_and(|basis| basis.has_newer_commit),
+            has_options: self.is_partial()
+                || !self.options.plan.replace_addrs.is_empty()
+                || !self.refresh().is_full(),
+            variables: self.options.variable_names.clone(),
         }
     }
 
@@ -272,7 +278,6 @@ impl Run {
         Some(Code {
             revision: self.pinned_key().or(fetched)?.to_owned(),
             commit: pinned.map(|commit| commit.sha.as_str()).or(fetched)?.to_owned(),
-            origin: pinned.map(|commit| (commit.repository.clone(), commit.reference.as_str().to_owned())),
         })
     }
 

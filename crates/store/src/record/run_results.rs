@@ -55,10 +55,11 @@ pub struct PlanSummary {
     /// What has another version than in the workspace's last apply: its name, the old version and the new one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changed_versions: Vec<[String; 3]>,
-    /// For a plan-only run, the warnings that [claims](lifecycle::claims) would raise. Other plans have theirs in the basis.
+    /// For a plan-only run, the warnings that [claims](lifecycle::claims) and [unused values](lifecycle::own_values) would raise.
+    /// Other plans have theirs in the basis.
     /// `None` for a plan of an earlier release, which looked for no claims.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub claim_warnings: Option<Vec<String>>,
+    #[serde(default, rename = "claim-warnings", skip_serializing_if = "Option::is_none")]
+    pub preview_warnings: Option<Vec<String>>,
     /// Identifies the two methods of OpenTofu's encryption, if the state may have to be rewritten from one to the other.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encryption_methods: Option<Digest>,
@@ -85,7 +86,7 @@ impl PlanSummary {
             reviewed: None,
             inputs: Vec::new(),
             changed_versions: Vec::new(),
-            claim_warnings: Some(Vec::new()),
+            preview_warnings: Some(Vec::new()),
             encryption_methods: None,
             approvals: Box::default(),
         }
@@ -94,10 +95,8 @@ impl PlanSummary {
     /// Replaces a user's name wherever it occurs.
     pub(crate) fn relabel(&mut self, name: &str, label: &str) {
         self.approvals.relabel(name, label);
-        for Basis { flags, upstream_flags, .. } in self.basis.iter_mut().map(|basis| &mut **basis) {
-            let all = flags.iter_mut().chain(upstream_flags.iter_mut().map(|upstream| &mut upstream.flag));
-            all.filter(|flag| flag.by == name).for_each(|flag| label.clone_into(&mut flag.by));
-        }
+        let reasons = self.basis.iter_mut().flat_map(|basis| &mut basis.pause);
+        reasons.filter(|reason| reason.by == name).for_each(|reason| label.clone_into(&mut reason.by));
     }
 
     /// The blob with the plan file, or with as much of it as is stored.

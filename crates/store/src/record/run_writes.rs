@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use lifecycle::baseline::ApplyEffect;
 use lifecycle::consent::Decision;
 use lifecycle::controls::Controls;
-use lifecycle::id::{ConfigurationVersionId, RunId, WorkspaceId};
+use lifecycle::id::{ChangeId, ConfigurationVersionId, RunId, WorkspaceId};
 use lifecycle::{Event, Facts, Failure, Stage, State, approvals};
 
 use super::run::{Run, RunOptions};
@@ -92,15 +92,6 @@ pub enum RunWrite {
         /// When.
         at: Timestamp,
     },
-    /// Records that a user has asked for an undo that another has already queued.
-    JoinUndo {
-        /// The ID of the undo's run.
-        run: RunId,
-        /// The user.
-        by: String,
-        /// When.
-        at: Timestamp,
-    },
     /// Makes a write, and stores an entry of the audit log for it alone.
     Audited(Box<AuditEvent>, Box<RunWrite>),
 }
@@ -111,11 +102,7 @@ impl RunWrite {
         match self {
             Self::Event { happened, .. } => Some(happened.event),
             Self::Audited(_, write) => write.event(),
-            Self::Record { .. }
-            | Self::Waive(..)
-            | Self::Create(..)
-            | Self::Refusal { .. }
-            | Self::JoinUndo { .. } => None,
+            Self::Record { .. } | Self::Waive(..) | Self::Create(..) | Self::Refusal { .. } => None,
         }
     }
 
@@ -148,9 +135,9 @@ pub enum Intent {
     /// Its changes are not wanted.
     #[default]
     Refusal,
-    /// The same, as a part of the undo of its change.
-    Undo,
-    /// Nothing: another run goes first, or a restore ends it.
+    /// The same, as a part of this undo.
+    Undo(ChangeId),
+    /// Nothing: another run goes first, a restore ends it, or the user may not apply.
     Displacement,
 }
 
@@ -161,8 +148,6 @@ pub struct RunUpdate {
     pub force_cancel_from: Option<Timestamp>,
     /// What a user means by discarding or canceling the run.
     pub intent: Intent,
-    /// A warning about the changes of the plan that this event ends, if no one has decided on it.
-    pub undecided: Option<&'static str>,
     /// See [`Run::plan`](super::Run::plan).
     pub plan: Option<PlanSummary>,
     /// See [`Run::configuration_version`](super::Run::configuration_version).

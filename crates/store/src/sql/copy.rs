@@ -7,7 +7,7 @@ use crate::Error;
 use crate::db::{Db, Row, Statement, Value, query};
 
 /// The tables to copy, in foreign key order.
-const TABLES: [&str; 32] = [
+const TABLES: [&str; 33] = [
     "workspaces",
     "objects",
     "workspace_access",
@@ -34,7 +34,8 @@ const TABLES: [&str; 32] = [
     "archive_parts",
     "resource_changes",
     "upgrades_due",
-    "flags",
+    "pause_reasons",
+    "pause_receipts",
     "waivers",
     "applies",
     "apply_gaps",

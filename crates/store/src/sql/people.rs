@@ -25,7 +25,7 @@ const NAME_COLUMNS: [(&str, &str); 11] = [
     ("state_versions", "created_by"),
     ("state_uploads", "created_by"),
     ("workspaces", "locked_by"),
-    ("flags", "by_user"),
+    ("pause_reasons", "by_user"),
     ("waivers", "by_user"),
     ("tokens", "created_by"),
 ];

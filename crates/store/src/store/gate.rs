@@ -5,16 +5,17 @@ use std::collections::HashMap;
 use lifecycle::baseline::{ApplyEffect, Baseline, Basis};
 use lifecycle::consent::Decision;
 use lifecycle::controls::Controls;
-use lifecycle::flag::{Flag, Kind, Success};
 use lifecycle::gate::{self, Approval, Denied, Permit};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
+use lifecycle::pause::PauseReason;
 use lifecycle::{ApplyOutcome, Event, Rule, State, inputs};
 
 use super::{Change, Records, Store};
 use crate::consent_inputs::Lapses;
 use crate::db::Db;
 use crate::record::{Actor, Lock, Run, RunEvent, RunUpdate, Tracked};
-use crate::{Error, Standing, flagging, sql};
+use crate::transition::{self, Success};
+use crate::{Error, Standing, sql};
 
 impl Records {
     /// Returns the baseline that the workspace's earlier runs established.
@@ -81,15 +82,14 @@ impl Store {
     /// # Errors
     /// [`Error::NotFound`] if the record does not exist.
     pub async fn record_late_apply(&self, run: RunId, lock: Lock) -> Result<(), Error> {
-        self.write(Lapses::Nowhere, move |tx| {
+        self.write(Lapses::AsFound, move |tx| {
             Box::pin(async move {
                 let id = sql::repair::workspace_of(tx.sql(), run).await?;
                 let mut baseline = sql::baselines::of(tx.sql(), id).await?;
                 baseline.record_apply(None, &ApplyEffect::default(), started_runs(tx.sql(), id, run).await?);
                 baseline.rollout.outputs_changed_at = Some(lock.at);
                 sql::baselines::set(tx.sql(), id, &baseline).await?;
-                let flag = Flag { run: Some(run), ..Flag::new(Kind::IncompleteApply, &lock.by, lock.at) };
-                sql::flags::raise(tx.sql(), id, flag).await?;
+                super::pauses::start(tx, id, PauseReason::of_incomplete_apply(Some(run), lock.at)).await?;
                 if sql::workspaces::by_id(tx.sql(), id).await?.lock.is_none_or(|held| held.by == Lock::DAEMON)
                 {
                     sql::workspaces::set_lock(tx.sql(), id, Some(&lock), lock.at).await?;
@@ -134,7 +134,7 @@ pub(super) async fn check(
             run: run.id,
             state: run.planned_on(state),
             basis: run.basis(),
-            planned: &run.planned(run.basis()),
+            profile: &run.profile(run.basis()),
             changed_input,
             approval,
             approvals: run.approvals(),
@@ -143,7 +143,7 @@ pub(super) async fn check(
             state,
             baseline: &sql::baselines::of(db, run.workspace).await?,
             lock: workspace.lock_for(run).map(|lock| lock.reason.as_str()),
-            flags: &sql::flags::of(db, run.workspace).await?,
+            pause: &sql::pauses::reasons_of(db, run.workspace).await?,
             controls,
         },
     ))
@@ -171,7 +171,7 @@ pub(super) async fn update_baseline(
     if let Some(basis) = run.basis().filter(|basis| effect.is_some() || basis.state.has_resources) {
         baseline.initialize(basis);
     }
-    match flagging::success(run, rule, &baseline) {
+    match transition::success(run, rule, &baseline) {
         Some(Success::NoChanges) => baseline.accept_empty(run.basis()),
         Some(Success::Applied) => baseline.accept(run.basis()),
         None => {}
@@ -201,7 +201,7 @@ pub(super) async fn update_baseline(
 }
 
 /// Whether a plan-only run found that the whole configuration matches the state, as after a correct migration. That counts as the
-/// workspace's first plan, but ends no flag.
+/// workspace's first plan, but ends no pause.
 fn is_empty_preview(run: &Run) -> bool {
     let is_merged = run.options.commit.as_ref().is_none_or(|commit| !commit.is_unmerged());
     let is_whole = !run.facts.destroy && !run.is_partial();

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use lifecycle::claims::Import;
-use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::id::{ChangeId, RunId, WorkspaceId};
 
 use super::{Records, Store};
 use crate::Error;
@@ -55,15 +55,31 @@ impl Records {
     pub async fn imports_of(&self, workspaces: &[WorkspaceId]) -> Result<Vec<Import>, Error> {
         imports::of_workspaces(&mut self.reader().await?, workspaces).await
     }
+
+    /// The imports of this change's runs, and those of these plans of pull requests.
+    pub async fn related_imports(
+        &self,
+        change: Option<ChangeId>,
+        plans: &[RunId],
+    ) -> Result<Vec<Import>, Error> {
+        let mut all = Vec::new();
+        if let Some(change) = change {
+            all.extend(imports::of_change(&mut self.reader().await?, change).await?);
+        }
+        for batch in plans.chunks(500) {
+            all.extend(imports::of_runs(&mut self.reader().await?, batch).await?);
+        }
+        Ok(all)
+    }
 }
 
 impl Store {
-    /// Records what the run's plan imports.
-    pub async fn record_import(&self, run: RunId, import: Import) -> Result<(), Error> {
-        self.write(Lapses::Anywhere, move |tx| {
+    /// Records what the run's plan imports. That of a pull request `is_proposed`, and only [`Records::related_imports`] finds it.
+    pub async fn record_import(&self, run: RunId, import: Import, is_proposed: bool) -> Result<(), Error> {
+        self.write(if is_proposed { Lapses::Nowhere } else { Lapses::Anywhere }, move |tx| {
             Box::pin(async move {
                 tx.invalidate_only(import.workspace);
-                imports::set(tx.sql(), run, &import).await
+                imports::set(tx.sql(), run, &import, is_proposed).await
             })
         })
         .await

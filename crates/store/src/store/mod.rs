@@ -8,13 +8,13 @@ mod changes;
 mod config_file;
 mod configurations;
 mod controls;
-mod flags;
 mod follow_up;
 mod frozen;
 mod gate;
 mod inventories;
 mod modules;
 mod objects;
+mod pauses;
 mod people;
 mod recovery;
 mod resource_changes;
@@ -53,6 +53,7 @@ use crate::{Error, NotOwner};
 
 pub use config_file::SyncMode;
 pub use controls::FREEZES;
+pub use pauses::Spread;
 pub use retention::Expired;
 
 /// The histogram of write latency, from submission to durable commit.

@@ -121,12 +121,12 @@ impl Store {
         .await
     }
 
-    /// At the first start after a recovery, extends [`Store::flag_restored`] to the workspaces that the config file has just
+    /// At the first start after a recovery, extends [`Store::pause_restored`] to the workspaces that the config file has just
     /// added. They may have been created and applied in the period that the database has lost.
     /// `reminders` are stored then too, for the workspaces that are added later.
     pub async fn finish_recovery(&self, reminders: Vec<crate::TrackedWrite>) -> Result<(), Error> {
         let Some(second) = recovery::pending_since(&mut self.reader().await?).await? else { return Ok(()) };
-        self.flag_restored(None, Timestamp::from_second(second).unwrap_or_default()).await?;
+        self.pause_restored(None, Timestamp::from_second(second).unwrap_or_default()).await?;
         self.track(reminders).await?;
         self.write(Lapses::Nowhere, |tx| Box::pin(recovery::set_pending_since(tx.sql(), None))).await
     }

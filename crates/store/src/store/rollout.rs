@@ -2,11 +2,9 @@
 
 use std::collections::HashMap;
 
-use lifecycle::baseline::Baseline;
 use lifecycle::branch::AppliedCode;
-use lifecycle::doubts::{Code, Setback};
 use lifecycle::id::WorkspaceId;
-use lifecycle::revision::{Arrival, Provenance};
+use lifecycle::revision::{Code, Provenance};
 use lifecycle::rollout::Progress;
 use lifecycle::{Consent, Event, State};
 
@@ -14,7 +12,7 @@ use super::Records;
 use crate::db::Db;
 use crate::record::{Run, RunEvent};
 use crate::writer::Tx;
-use crate::{Error, Extent, sql};
+use crate::{Error, sql};
 
 impl Records {
     /// Returns what the runs of other workspaces wait for in these. One snapshot covers all, because an apply in one
@@ -82,7 +80,7 @@ pub(super) async fn update(tx: &mut Tx, run: &Run, happened: &RunEvent) -> Resul
     let before = sql::baselines::of(tx.sql(), run.workspace).await?;
     let mut baseline = before.clone();
     let code = if run.facts.destroy || run.is_partial() { None } else { code(tx.sql(), run).await? };
-    // A cancel that came too late raises a flag, but the infrastructure has this code now.
+    // A cancel that came too late starts a pause, but the infrastructure has this code now.
     let counts = !is_rejected || run.state == State::Applied;
     if let Some(code) = code.as_ref().filter(|_| counts && accepts_code(run)) {
         baseline.verdicts.accept(&code.revision);
@@ -99,15 +97,6 @@ pub(super) async fn update(tx: &mut Tx, run: &Run, happened: &RunEvent) -> Resul
     if run.facts.destroy && run.state == State::Applied && !run.is_partial() {
         let seq = baseline.applied.as_ref().map_or(0, |applied| applied.seq);
         baseline.applied = Some(AppliedCode { revision: None, seq });
-    }
-    // The flag of an undo ends with a revert of this workspace's part alone, which says nothing about the other parts.
-    if run.has_launched_apply()
-        && run.state.is_final()
-        && run.provenance() == Provenance::Older
-        && let Some(undone) = super::flags::undone_by(tx, run).await?
-        && let Some(code) = self::code(tx.sql(), &undone).await?
-    {
-        baseline.rollout.doubts.record_failure(undone.id, undone.seq, code, Setback::Rejected);
     }
     let rollout = &mut baseline.rollout;
     match run.state {
@@ -126,34 +115,12 @@ pub(super) async fn update(tx: &mut Tx, run: &Run, happened: &RunEvent) -> Resul
         State::NoChanges if !run.facts.queued_with_apply_right => {}
         State::Applied | State::NoChanges => {
             rollout.record_success(run.ordered());
-            match code {
-                _ if run.facts.destroy => {}
-                code if !rollout.has_failed_hook() => {
-                    rollout.doubts.record_success(run.seq, code.as_ref().map(|code| code.revision.as_str()))
-                }
-                Some(code) if run.state == State::Applied => {
-                    rollout.doubts.record_failure(run.id, run.seq, code, Setback::Failed)
-                }
-                _ => {}
+            if !run.facts.destroy && !rollout.has_failed_hook() {
+                rollout.proven = code.map(|code| code.revision);
             }
         }
-        state if state.is_final() => {
-            rollout.record_failure(run.ordered());
-            if let Some(code) = code.filter(|code| casts_doubt(&before, run, code, is_rejected)) {
-                let setback = match state {
-                    _ if is_rejected => Setback::Rejected,
-                    State::Discarded(_) => Setback::Skipped,
-                    _ if run.was_withdrawn() => Setback::Skipped,
-                    _ => Setback::Failed,
-                };
-                rollout.doubts.record_failure(run.id, run.seq, code, setback);
-            }
-        }
+        state if state.is_final() => rollout.record_failure(run.ordered()),
         _ => {}
-    }
-    if baseline.rollout.doubts.has_new_setback(&before.rollout.doubts) {
-        // The store does not know which workspaces are downstream.
-        tx.affects_consent(Extent::All);
     }
     if baseline == before { Ok(()) } else { sql::baselines::set(tx.sql(), run.workspace, &baseline).await }
 }
@@ -175,14 +142,4 @@ fn accepts_code(run: &Run) -> bool {
     let is_approved = review.is_some_and(|review| review.matches())
         || (run.facts.consent == Consent::Creator && run.facts.queued_with_apply_right);
     matches!(run.state, State::Applied | State::ApplyErrored) || run.state == State::NoChanges && is_approved
-}
-
-/// Whether an unsuccessful run says something about its code, and not only about its own plan.
-fn casts_doubt(before: &Baseline, run: &Run, code: &Code, is_rejected: bool) -> bool {
-    let is_known =
-        before.rollout.doubts.proven() == Some(&code.revision) || before.verdicts.is_accepted(&code.revision);
-    let is_initial = run.revision().is_some_and(|revision| revision.arrival == Arrival::Initial);
-    // A saved plan is outside of the queue, so it can end long after newer code has succeeded.
-    let is_unused_saved_plan = run.facts.save_plan && !run.has_launched_apply();
-    !(is_known || is_unused_saved_plan || is_initial && is_rejected)
 }

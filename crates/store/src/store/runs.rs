@@ -3,6 +3,8 @@
 use std::collections::{HashMap, HashSet};
 
 use jiff::Timestamp;
+use lifecycle::access::DAEMON;
+use lifecycle::confirmation::Reason;
 use lifecycle::gate::{Approval, Denied, Permit};
 use lifecycle::id::{RunEventId, RunId, WorkspaceId};
 use lifecycle::job::JobState;
@@ -10,7 +12,7 @@ use lifecycle::org_queue::Waiting;
 use lifecycle::readiness::Stall;
 use lifecycle::{Event, Rule, Stage, State, queue};
 
-use super::{Change, Records, Store, controls, flags, gate, rollout};
+use super::{Change, Records, Store, controls, gate, pauses, rollout};
 use crate::consent_inputs::Lapses;
 use crate::record::{
     Actor, AuditEvent, ChosenPool, JournalEntry, Launch, NewRun, Page, PageRequest, Run, RunEvent, RunFilter,
@@ -161,7 +163,9 @@ async fn create(tx: &mut Tx, new: NewRun, progress: Vec<TrackedWrite>) -> Result
     let by = Actor::User(run.created_by.clone());
     sql::journal::insert(tx.sql(), &run, by, None, None, None).await?;
     sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;
-    flags::raise_for_new_run(tx, &run).await?;
+    if run.facts.queued_with_apply_right && run.created_by != DAEMON {
+        pauses::begin_remedy(tx, &run, &run.created_by, run.created_at).await?;
+    }
     tx.invalidate_only(run.workspace);
     tx.changed(Change::Run { workspace: run.workspace, run: run.id });
     Ok(run)
@@ -176,8 +180,7 @@ fn make(tx: &mut Tx, write: RunWrite) -> Job<'_, Result<Run, RecordError>> {
             }
             RunWrite::Waive(waiver, waived) => controls::waive(tx, waiver, &waived).await?,
             RunWrite::Create(new, progress) => create(tx, *new, progress).await?,
-            RunWrite::Refusal { run, intent, by, at } => flags::refuse(tx, run, intent, &by, at).await?,
-            RunWrite::JoinUndo { run, by, at } => flags::join_undo(tx, run, by, at).await?,
+            RunWrite::Refusal { run, intent, by, at } => pauses::refuse(tx, run, intent, &by, at).await?,
             RunWrite::Audited(mut event, write) => {
                 if matches!(*write, RunWrite::Refusal { .. }) {
                     "run.flag".clone_into(&mut event.action);
@@ -245,6 +248,10 @@ async fn change(
     controls::decide(tx, &mut run, &happened.update.approvals, &happened.update.notes).await?;
     if let Some(plan) = run.plan.as_mut().filter(|_| is_launch) {
         plan.approvals.settle(&happened.controls.requirements);
+        if let Some(basis) = &mut plan.basis {
+            basis.has_newer_commit =
+                happened.controls.warnings.iter().any(|one| matches!(one, Reason::NewerCommit(_)));
+        }
     }
     if is_progress && let Some(reason) = sql::workspaces::by_id(tx.sql(), run.workspace).await?.hold_reason()
     {
@@ -276,7 +283,7 @@ async fn change(
     if happened.update != RunUpdate::default() {
         sql::blob_refs::refresh(tx.sql(), sql::blob_refs::Holder::Run, run.id.to_string()).await?;
     }
-    Box::pin(flags::update(tx, &run, rule, &happened)).await?;
+    Box::pin(pauses::update(tx, &run, rule, &happened)).await?;
     gate::update_baseline(tx.sql(), &run, rule, &happened).await?;
     rollout::update(tx, &run, &happened).await?;
     // No other transition changes the workspace's current run.

@@ -1,10 +1,10 @@
 //! Adds and reads state versions.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use jiff::SignedDuration;
-use lifecycle::flag::{Flag, Kind};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
+use lifecycle::pause::PauseReason;
 use lifecycle::queue;
 use review::Json;
 
@@ -71,39 +71,25 @@ impl Store {
         force: bool,
         consent: Option<PushConsent>,
     ) -> Result<StateVersion, PushStateError> {
-        let preserved = self.preserved_by(&new, force).await?;
+        let with_same_outputs = self.with_outputs_of(&new).await?;
         self.write(Lapses::Nowhere, move |tx| {
-            Box::pin(async move { push(tx, &new, force, preserved, consent).await })
+            Box::pin(async move { push(tx, &new, force, with_same_outputs, consent).await })
         })
         .await
     }
 
-    /// Compares `new` with the current state. The resources of a forced state are not compared.
-    async fn preserved_by(&self, new: &NewStateVersion, force: bool) -> Result<Preserved, Error> {
+    /// The current state, if `new` has the same outputs.
+    async fn with_outputs_of(&self, new: &NewStateVersion) -> Result<Option<StateVersionId>, Error> {
         let current = self.current_state(new.workspace).await?;
-        let Some(current) = current.filter(|current| !current.meta.is_encrypted()) else {
-            return Ok(Preserved::default());
-        };
+        let Some(current) = current.filter(|current| !current.meta.is_encrypted()) else { return Ok(None) };
         let outputs = async |digest| {
             let outputs = if_readable(self.blobs().state_outputs(digest).await)?;
             let values =
                 |all: Vec<StateOutput>| all.into_iter().map(|output| (output.name, Json::of(&output.value)));
             Ok::<_, Error>(outputs.map(|all| values(all).collect::<Vec<_>>()))
         };
-        let addresses = async |digest| {
-            let resources =
-                if force { None } else { if_readable(self.blobs().state_resources(digest).await)? };
-            let managed = resources.map(|all| all.into_iter().filter(|resource| resource.mode == "managed"));
-            Ok::<_, Error>(managed.map(|all| all.map(|resource| resource.address).collect::<HashSet<_>>()))
-        };
         let outputs = outputs(current.digest).await?.zip(outputs(new.digest).await?);
-        let addresses = addresses(current.digest).await?.zip(addresses(new.digest).await?);
-        Ok(Preserved {
-            resources: addresses
-                .is_some_and(|(before, after)| before.is_subset(&after))
-                .then_some(current.id),
-            outputs: outputs.is_some_and(|(before, after)| before == after).then_some(current.id),
-        })
+        Ok(outputs.is_some_and(|(before, after)| before == after).then_some(current.id))
     }
 
     /// Creates a pending state upload.
@@ -136,12 +122,12 @@ impl Store {
         mut new: NewStateVersion,
         consent: Option<PushConsent>,
     ) -> Result<StateVersion, PushStateError> {
-        let preserved = self.preserved_by(&new, false).await?;
+        let with_same_outputs = self.with_outputs_of(&new).await?;
         self.write(Lapses::Nowhere, move |tx| {
             Box::pin(async move {
                 let upload = sql::state_uploads::by_id(tx.sql(), new.id).await?;
                 new.json = upload.json;
-                let mut version = push(tx, &new, upload.force, preserved, consent).await?;
+                let mut version = push(tx, &new, upload.force, with_same_outputs, consent).await?;
                 if version.id != new.id {
                     // The content is unchanged, but the client will look up the new ID.
                     sql::states::insert(tx.sql(), &new).await?;
@@ -195,13 +181,6 @@ async fn check_push_lock(tx: &mut Tx, workspace: WorkspaceId, by: &str) -> Resul
     }
 }
 
-/// What a user's state retains of the one that it replaces. Each field is that state's version if it does.
-#[derive(Clone, Copy, Default)]
-struct Preserved {
-    resources: Option<StateVersionId>,
-    outputs: Option<StateVersionId>,
-}
-
 /// `None` for a lost, damaged or encrypted state, which must stay replaceable.
 fn if_readable<T>(read: Result<T, ReadStateError>) -> Result<Option<T>, Error> {
     match read {
@@ -214,7 +193,7 @@ async fn push(
     tx: &mut Tx,
     new: &NewStateVersion,
     force: bool,
-    preserved: Preserved,
+    with_same_outputs: Option<StateVersionId>,
     consent: Option<PushConsent>,
 ) -> Result<StateVersion, PushStateError> {
     check_push_lock(tx, new.workspace, &new.created_by).await?;
@@ -226,18 +205,12 @@ async fn push(
     let note = force.then_some("It was forced, as a rollback is.");
     sql::applies::record_push(tx.sql(), &version, consent.as_ref(), note).await?;
     let mut baseline = sql::baselines::of(tx.sql(), new.workspace).await?;
-    // A forced state, such as a rollback, can have the same addresses for objects that were since replaced.
-    let kind = if force || before != preserved.resources { Kind::StateReplaced } else { Kind::StatePushed };
     // The first plan of a migrated workspace has its own rule.
     if before.is_some() {
-        let flag = Flag {
-            subject: version.id.to_string(),
-            reaches_downstream: kind == Kind::StateReplaced && before != preserved.outputs,
-            ..Flag::new(kind, &new.created_by, new.created_at)
-        };
-        super::flags::change(tx, new.workspace, |flags| lifecycle::flag::raise(flags, flag)).await?;
+        let reason = PauseReason::of_state(version.id, force, &new.created_by, new.created_at);
+        super::pauses::start(tx, new.workspace, reason).await?;
     }
-    if before.is_none() || before != preserved.outputs {
+    if before.is_none() || before != with_same_outputs {
         baseline.rollout.outputs_changed_at = Some(new.created_at);
     }
     sql::baselines::set(tx.sql(), new.workspace, &baseline).await?;

@@ -10,6 +10,7 @@ mod decisions;
 pub(crate) mod fingerprints;
 pub(crate) mod first_people;
 mod locations;
+mod pauses;
 mod plan_hazards;
 mod refresh_names;
 mod run_facts;
@@ -66,10 +67,12 @@ pub enum UpgradeStep {
     RefreshNames = 18,
     /// Moves the user who uploaded an apply's code out of its notes.
     Uploaders = 19,
+    /// Turns flags and doubts into the reasons of pauses.
+    Pauses = 20,
 }
 
 /// In the order in which they are taken. Until all are done, runs and workspaces may be unreadable.
-pub(crate) const OF_ROWS: [UpgradeStep; 11] = [
+pub(crate) const OF_ROWS: [UpgradeStep; 12] = [
     UpgradeStep::RunFacts,
     UpgradeStep::RunPlans,
     UpgradeStep::PlanHazards,
@@ -81,6 +84,7 @@ pub(crate) const OF_ROWS: [UpgradeStep; 11] = [
     UpgradeStep::Decisions,
     UpgradeStep::RefreshNames,
     UpgradeStep::Uploaders,
+    UpgradeStep::Pauses,
 ];
 
 /// How many rows one statement examines, because PostgreSQL must answer in time even if none of them matches.
@@ -130,6 +134,7 @@ async fn take(db: &mut Db, step: UpgradeStep) -> Result<(), Error> {
         UpgradeStep::Decisions => decisions::separate(db).await,
         UpgradeStep::RefreshNames => refresh_names::convert(db).await,
         UpgradeStep::Uploaders => uploaders::separate(db).await,
+        UpgradeStep::Pauses => Box::pin(pauses::convert(db, jiff::Timestamp::now())).await,
         other => Err(Error::Refused(format!("upgrade step {} needs more than rows", other as i64))),
     }
 }

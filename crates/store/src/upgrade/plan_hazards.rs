@@ -1,4 +1,4 @@
-//! Step 5. Up to format 7, a plan recorded the hazard that an apply or a state had left, which is now a flag.
+//! Step 5. Up to format 7, a plan recorded the hazard that an apply or a state had left, which format 8 has as a flag.
 
 use serde_json::{Value, json};
 

@@ -76,8 +76,8 @@ pub(crate) async fn inventory_tracks_workspace_changes(store: Store) {
         let objects = ["key".to_owned()].into();
         let import =
             lifecycle::claims::Import { workspace: app.id, at: at(5), is_unfinished: false, objects };
-        store.record_import(run.id, import.clone()).await.unwrap();
-        store.record_import(run.id, import.clone()).await.unwrap();
+        store.record_import(run.id, import.clone(), false).await.unwrap();
+        store.record_import(run.id, import.clone(), false).await.unwrap();
         assert_eq!(store.imports_since(at(5)).await.unwrap().last(), Some(&import));
     }
     assert_eq!(store.imports_of(&[app.id]).await.unwrap().len(), 2);

@@ -142,7 +142,7 @@ fn results_are_folded_unless_one_has_a_remark() {
         (|_, _| (), true),
         (|entry, _| entry.forecast.needs_approval = true, true),
         (|entry, _| entry.forecast.is_frozen = true, false),
-        (|entry, _| entry.forecast.flag = Some(crate::Flagged::Upstream), false),
+        (|entry, _| entry.forecast.is_paused = true, false),
         (|entry, _| entry.kept_from = Some("abc".to_owned()), false),
         (|entry, _| entry.provisional = Some(Provisional::UpstreamChanges), false),
         (|_, plan| plan.refresh = lifecycle::Refresh::Skipped, false),

@@ -71,19 +71,9 @@ pub struct Forecast {
     pub needs_approval: bool,
     /// Whether a freeze covers its workspace.
     pub is_frozen: bool,
-    /// Set if a flag would hold it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub flag: Option<Flagged>,
-}
-
-/// The flag that holds the plans of a workspace.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Flagged {
-    /// Its own newest one.
-    Own(lifecycle::flag::Kind),
-    /// That of an upstream workspace.
-    Upstream,
+    /// Whether its workspace is paused, or will be after the merge.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_paused: bool,
 }
 
 impl Entry {

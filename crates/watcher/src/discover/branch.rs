@@ -176,6 +176,6 @@ async fn finish_recovery(context: &WatcherPort, label: &str) -> Result<(), store
             && derived.workspaces.get(label).is_some_and(|all| all.contains_key(&one.name))
     };
     let ids = store.workspaces().await?.iter().filter(is_new).map(|one| one.id).collect();
-    store.flag_restored(Some(ids), context.now()).await?;
+    store.pause_restored(Some(ids), context.now()).await?;
     store.track(vec![reminder.removed(owner(label))]).await
 }

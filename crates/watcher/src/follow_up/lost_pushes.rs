@@ -5,6 +5,7 @@
 use engine::repositories::OnPush;
 use engine::{RunRequest, WatcherPort};
 use lifecycle::branch::Status;
+use lifecycle::pause::{PauseReason, Scope};
 use store::{Operation, PageRequest, Run, RunFilter, Workspace};
 use watcher_rules::Cursor;
 
@@ -17,7 +18,8 @@ pub(super) async fn queue_again(context: &WatcherPort, workspace: &Workspace) ->
     let store = context.store();
     let registry = context.repositories().registry().await?;
     let runs_on_push = registry.watch_of(workspace.id).is_some_and(|(_, watch)| watch.push != OnPush::Never);
-    if !runs_on_push || store.flags_of(workspace.id).await?.iter().any(|flag| flag.kind.is_refusal()) {
+    let is_refusal = |reason: &PauseReason| reason.scope == Scope::Downstream && reason.origin.is_none();
+    if !runs_on_push || store.pause_reasons_of(workspace.id).await?.iter().any(is_refusal) {
         return Ok(());
     }
     let Some((_, _, baseline, Some(cursor))) = store.baselines_with::<Cursor>(&[workspace.id]).await?.pop()

@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use jiff::SignedDuration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use store::{Change, Delivery, JournalEntry};
+use store::{Change, ConsentRevision, Delivery, JournalEntry};
 use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::task::AbortHandle;
@@ -54,6 +54,8 @@ pub(crate) struct FollowUpState {
     context: WatcherPort,
     outbox: Outbox,
     outbox_rests_until: Instant,
+    /// Pauses have spread as far as they should, until this is outdated.
+    pauses_spread_at: Option<ConsentRevision>,
     /// Polls before the interval does.
     alarm: Option<AbortHandle>,
     listener: AbortHandle,
@@ -83,6 +85,7 @@ impl Actor for FollowUp {
             context,
             outbox: Outbox::default(),
             outbox_rests_until: Instant::now(),
+            pauses_spread_at: None,
             alarm: None,
             listener,
         })
@@ -98,6 +101,9 @@ impl Actor for FollowUp {
             state.outbox.sent(url, *outcome, state.context.now());
         }
         // Failures are retried at the next poll.
+        if let Err(error) = state.spread_pauses().await {
+            tracing::error!(%error, "can't pause downstream workspaces; trying again");
+        }
         if let Err(error) = state.read_journal().await {
             tracing::error!(%error, "can't process run triggers and notifications; trying again");
         }
@@ -133,6 +139,16 @@ async fn listen(mut changes: broadcast::Receiver<Change>, actor: ActorRef<Follow
 }
 
 impl FollowUpState {
+    /// A new pause, a push and a new dependency all change what consent depends on.
+    async fn spread_pauses(&mut self) -> Result<(), store::Error> {
+        let revision = Some(self.context.store().consent_inputs().revision());
+        if self.pauses_spread_at != revision {
+            self.context.spread_pauses().await?;
+            self.pauses_spread_at = revision;
+        }
+        Ok(())
+    }
+
     async fn read_journal(&self) -> Result<(), store::Error> {
         let store = self.context.store();
         let mut read = store.follow_up_cursor().await?;

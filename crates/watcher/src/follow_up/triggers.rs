@@ -1,6 +1,7 @@
 //! Runs that follow from another workspace: those of run triggers, and the replacements of outdated plans.
 
 use lifecycle::id::WorkspaceId;
+use lifecycle::pause::{PauseReason, Scope};
 use lifecycle::rollout::Initiator;
 use lifecycle::{RunCause, State, inputs};
 use store::{
@@ -49,8 +50,9 @@ pub(super) async fn fire(
     for target in targets {
         let adapted = match &undos {
             Some(runs) => {
-                let flags = context.store().flags_of(target.id).await?;
-                let refused = flags.iter().filter(|flag| flag.kind.is_refusal()).map(|flag| flag.seq).max();
+                let reasons = context.store().pause_reasons_of(target.id).await?;
+                let refused =
+                    reasons.iter().rfind(|one| one.scope == Scope::Downstream && one.origin.is_none());
                 Some(after_undo(request.clone(), &target, refused, runs))
             }
             None => None,
@@ -61,12 +63,18 @@ pub(super) async fn fire(
 }
 
 /// Adapts a run that an undo triggers, so that the undo's review never has the code that it takes back. `runs` are the undo's,
-/// and `refused` is the sequence number of the target's newest stop or undo.
-fn after_undo(mut request: RunRequest, target: &Workspace, refused: Option<i64>, runs: &[Run]) -> RunRequest {
+/// and `refused` is the target's newest stop or undo.
+fn after_undo(
+    mut request: RunRequest,
+    target: &Workspace,
+    refused: Option<&PauseReason>,
+    runs: &[Run],
+) -> RunRequest {
     let own = runs.iter().filter(|run| run.workspace == target.id && run.options.undoes.is_some());
     match (own.max_by_key(|run| run.seq), refused) {
         (Some(undo), Some(refused))
-            if refused <= undo.seq && matches!(undo.state, State::Applied | State::NoChanges) =>
+            if refused.change == undo.options.change
+                && matches!(undo.state, State::Applied | State::NoChanges) =>
         {
             request.with_code_of_undo(undo)
         }

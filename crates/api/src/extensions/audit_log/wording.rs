@@ -85,6 +85,8 @@ const ACTIONS: &[(&str, AuditTopic, &str)] = &[
         Freezes,
         "ended a freeze[ ({fact:name})][ of {fact:workspaces}][, covering the project {fact:projects}][: {quote:reason}]",
     ),
+    ("POST workspaces/actions/pause", Freezes, "paused auto-apply[ in {ws}][: {quote:reason}]"),
+    ("POST workspaces/actions/resume", Freezes, "resumed auto-apply[ in {ws}]"),
     ("POST actions/lock", Freezes, "locked {ws}[: {quote:reason}]"),
     ("POST actions/unlock", Freezes, "unlocked {ws}"),
     ("POST actions/force-unlock", Freezes, "force-unlocked {ws}"),

@@ -34,13 +34,11 @@ pub(super) async fn queue(on: InChange, request: AuthorizedRequest<UndoRequest>)
     let mut parts = Box::pin(parts(&on, request.body.workspaces.as_deref())).await?;
     // A request that is sent twice continues the same undo.
     let mut change = None;
-    let mut joined = HashMap::new();
     for part in parts.iter_mut().filter(|part| part.step.restores.is_some()) {
         if let Some(unfinished) = engine.unfinished_undo(&part.run).await? {
             change = change.or(unfinished.options.change);
             part.step.queued = Some(unfinished.id.to_string());
             part.step.queued_by = Some(unfinished.created_by).filter(|by| *by != user.name());
-            joined.extend(part.step.queued_by.is_some().then_some((part.run.id, unfinished.id)));
         }
     }
     let change = change.unwrap_or_else(ChangeId::generate);
@@ -52,7 +50,6 @@ pub(super) async fn queue(on: InChange, request: AuthorizedRequest<UndoRequest>)
     };
     let asked = Vec::from_iter(parts.iter().map(|Part { run, unapplied, step }| UndoPart {
         undoes: (step.restores.is_some() && step.queued.is_none()).then_some(run.id),
-        joins: joined.get(&run.id).copied(),
         stops: unapplied.iter().map(|other| other.id).collect(),
     }));
     let results = Box::pin(engine.undo(user, change, &asked, &audit)).await?;
@@ -122,7 +119,7 @@ async fn parts(on: &InChange, names: Option<&[String]>) -> Result<Vec<Part>> {
         let mut unapplied = unapplied.remove(&id).unwrap_or_default();
         let restoration = Box::pin(engine.restoration(on.reader.user.principal(), &run, workspace)).await?;
         let found = restoration.as_ref().ok();
-        // An apply that has started is left to finish, and its undo raises the flag.
+        // An apply that has started is left to finish, and its undo starts the pause.
         unapplied.retain(|other| !(found.is_some() && other.has_launched_apply()));
         let step = UndoStep {
             workspace: workspace.name.clone(),

@@ -148,7 +148,7 @@ async fn add_problems(
 ) -> Result<()> {
     let first = problems::interruptions(reader, organization).await?;
     let mut last = problems::orphans(reader, organization).await?;
-    last.extend(problems::flags(statuses));
+    last.extend(problems::pauses(statuses));
     last.extend(problems::unapplied_commits(statuses));
     last.extend(problems::drift(reader, organization).await?);
     list.total += first.len() + last.len();

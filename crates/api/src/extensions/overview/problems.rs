@@ -4,13 +4,13 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 
 use lifecycle::access::Action;
-use lifecycle::flag::Flag;
 use lifecycle::id::OrganizationId;
+use lifecycle::pause::PauseReason;
 use lifecycle::status::{Finding, Status, Summary};
 use store::Workspace;
 use wire::{DriftStatus, OverviewItem, Turn};
 
-use super::super::interruptions;
+use super::super::{interruptions, pauses};
 use super::items::MAX_NAMED;
 use crate::document::assessment;
 use crate::jsonapi::Result;
@@ -80,30 +80,31 @@ fn naming(mut item: OverviewItem, workspaces: &[&Workspace]) -> OverviewItem {
     item
 }
 
-/// One item for each action of a user, newest first. A flag is easy to forget, because no run need wait for it.
-pub(super) fn flags(statuses: &[(Workspace, Status)]) -> Vec<OverviewItem> {
-    let mut groups: Vec<(&Flag, Vec<&Workspace>)> = Vec::new();
-    // The places of the groups that are about each change, or else run.
-    let mut of_work = HashMap::<_, Vec<usize>>::new();
-    for (workspace, flag) in statuses.iter().flat_map(|(one, status)| {
-        status.flags().filter(|flag| flag.kind.needs_attention()).map(move |flag| (one, flag))
-    }) {
-        let places = of_work.entry(flag.change.ok_or((flag.run, &flag.subject))).or_default();
-        match places.iter().find(|place| groups[**place].0.has_cause_of(flag)) {
-            Some(&place) if groups[place].1.last().is_some_and(|last| last.id == workspace.id) => {}
-            Some(&place) => groups[place].1.push(workspace),
-            None => {
-                places.push(groups.len());
-                groups.push((flag, vec![workspace]));
+/// One item for each act that has paused workspaces, newest first. A pause is easy to forget, because no run need wait for it.
+pub(super) fn pauses(statuses: &[(Workspace, Status)]) -> Vec<OverviewItem> {
+    let mut groups = HashMap::<_, (&PauseReason, Vec<&Workspace>)>::new();
+    for (workspace, status) in statuses {
+        for finding in &status.findings {
+            let Finding::Paused { reason, needs_attention: true } = finding else { continue };
+            let act = (&reason.by, reason.change.ok_or(&reason.key));
+            let (first, members) = groups.entry(act).or_insert((reason, Vec::new()));
+            // A copy says less than its original.
+            if first.origin.is_some() {
+                *first = reason;
+            }
+            if members.last().is_none_or(|last| last.id != workspace.id) {
+                members.push(workspace);
             }
         }
     }
-    groups.sort_by_key(|(flag, _)| Reverse(flag.at));
-    let item = |(flag, members): &(&Flag, Vec<&Workspace>)| {
-        let item = problem(Summary::Flagged.label(), flag.to_string(), flag.advice().to_owned(), "");
-        OverviewItem { since: Some(flag.at), ..naming(item, members) }
+    let mut groups = Vec::from_iter(groups.into_values());
+    groups.sort_by_key(|(reason, _)| Reverse((reason.at, &reason.key)));
+    let item = |(reason, members): (&PauseReason, Vec<&Workspace>)| {
+        let names = Vec::from_iter(members.iter().take(MAX_NAMED).map(|one| one.name.as_str()));
+        let item = problem(Summary::Paused.label(), reason.to_string(), pauses::advice(&names.join(" ")), "");
+        OverviewItem { since: Some(reason.at), ..naming(item, &members) }
     };
-    groups.iter().map(item).collect()
+    groups.into_iter().map(item).collect()
 }
 
 /// One item for each commit that no run is about to apply, unless another item says why.

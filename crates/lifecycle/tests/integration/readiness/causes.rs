@@ -11,8 +11,7 @@ use lifecycle::catalog::{BlockerKind, ReasonKind};
 use lifecycle::claims::{Claim, Ground};
 use lifecycle::consent::{AutoApplySettings, Decision};
 use lifecycle::controls::Freeze;
-use lifecycle::doubts::Suspicion;
-use lifecycle::flag::Kind as FlagKind;
+use lifecycle::pause::{PauseReason, Scope};
 use lifecycle::readiness::{
     self, AgentWait, CommitSnapshot, Ending, LowSpace, Removal, Review, RunSnapshot, Stall, Upload,
     WorkspaceSnapshot,
@@ -21,7 +20,7 @@ use lifecycle::revision::{Arrival, Revision};
 use lifecycle::team_values::{Effect, Group, TeamVariable};
 use lifecycle::{Consent, Refresh, State, Work, rollout};
 
-use super::{FULL, PLANNING, entry, flag, id, lock, unblocked};
+use super::{FULL, PLANNING, entry, id, lock, stop, unblocked};
 
 macro_rules! columns {
     ($($cause:ident),*) => {
@@ -153,14 +152,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         }
         ReasonKind::FreezeLifted => run.approvals.frozen_by = [("weekend".into(), String::new())].into(),
         ReasonKind::VariablesChanged => run.stamp.names.push("size".into()),
-        ReasonKind::Paused => workspace.flags.push(flag(FlagKind::Stopped)),
-        ReasonKind::Undecided => workspace.flags.push(flag(FlagKind::Undecided)),
-        ReasonKind::Hotfix => workspace.flags.push(flag(FlagKind::Variables)),
-        ReasonKind::Restored => workspace.flags.push(flag(FlagKind::Restored)),
-        ReasonKind::IncompleteApply => workspace.flags.push(flag(FlagKind::IncompleteApply)),
-        ReasonKind::PartialChange => workspace.flags.push(flag(FlagKind::PartialChange)),
-        ReasonKind::StateReplaced => workspace.flags.push(flag(FlagKind::StateReplaced)),
-        ReasonKind::UpstreamFlag => run.relations.flags.push(("staging".into(), flag(FlagKind::Undone))),
+        ReasonKind::Paused => workspace.pause.push(stop(1)),
         ReasonKind::SourceChanged => (baseline.fingerprints.source, basis.fingerprints.source) = (old, new),
         ReasonKind::LocationChanged => {
             (baseline.fingerprints.location, basis.fingerprints.location) = (old, new)
@@ -192,21 +184,11 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
             return [1, 1, 0, 0, 1, 1, 0, 0, 0];
         }
         ReasonKind::Destroys => plan.facts.destroys_all = true,
-        ReasonKind::UpstreamDoubt => {
-            let suspicion = Suspicion {
-                run: id(1),
-                setback: lifecycle::doubts::Setback::Failed,
-                spares_current_code: false,
-            };
-            run.relations.suspicions.push(("staging".into(), suspicion));
-        }
         ReasonKind::UnreviewedDestruction => {
-            baseline.verdicts.accept("1");
-            (workspace.settings.requires_review, plan.facts.counts.destructions) = (true, 1);
-            return [0, 0, 0, 0, 1, 1, 0, 0, 0];
+            plan.facts.counts.destructions = 1;
+            return [0, 0, 1, 0, 1, 1, 0, 0, 0];
         }
         ReasonKind::Dependents => run.relations.dependents.push("app".into()),
-        ReasonKind::Rejected => workspace.flags.push(flag(FlagKind::ChangeStopped)),
         ReasonKind::Rollback => commit.arrival = Some(Arrival::Rollback),
         ReasonKind::Unverified => (commit.arrival, workspace.tracking.is_watched) = (None, true),
         ReasonKind::Superseded => commit.was_outdated = true,
@@ -223,7 +205,6 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
     use ReasonKind as Kind;
     let of_code = [
         Kind::Destroys,
-        Kind::UpstreamDoubt,
         Kind::Dependents,
         Kind::Rollback,
         Kind::Unverified,
@@ -261,29 +242,15 @@ fn each_reason_concerns_the_causes_in_its_row() {
 }
 
 #[test]
-fn every_new_flag_ends_a_confirmation() {
-    for kind in FlagKind::ALL {
+fn every_new_pause_ends_a_confirmation() {
+    for scope in Scope::ALL {
         let (mut workspace, mut run) = unblocked(Push, State::NeedsConfirmation);
         let confirmation = readiness::of(&workspace, &run).confirmation_by("ada");
         run.approvals.confirmations.push(confirmation);
         assert!(readiness::of(&workspace, &run).is_confirmed);
-        workspace.flags.push(flag(kind));
-        assert!(!readiness::of(&workspace, &run).is_confirmed, "{kind:?}");
+        workspace.pause.push(PauseReason { scope, ..stop(1) });
+        assert!(!readiness::of(&workspace, &run).is_confirmed, "{scope:?}");
     }
-}
-
-#[test]
-fn change_that_is_stopped_everywhere_is_one_warning() {
-    let (mut workspace, mut run) = unblocked(Push, State::PolicyChecked);
-    let change = Some(id(1).sibling());
-    let stop = |run| lifecycle::flag::Flag { change, run: Some(id(run)), ..flag(FlagKind::Stopped) };
-    run.relations.flags = vec![("dev".into(), stop(1)), ("staging".into(), stop(2))];
-    assert_eq!(readiness::of(&workspace, &run).warnings().count(), 1);
-    workspace.flags.push(stop(3));
-    assert_eq!(
-        Vec::from_iter(readiness::of(&workspace, &run).warnings().map(|one| one.kind())),
-        [ReasonKind::Paused]
-    );
 }
 
 #[test]

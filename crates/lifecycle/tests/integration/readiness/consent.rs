@@ -2,11 +2,10 @@
 
 use lifecycle::confirmation::Reason;
 use lifecycle::consent::{AutoApplySettings, Decision, Requester};
-use lifecycle::flag::Kind;
 use lifecycle::readiness::{self, PlanSnapshot, Review, Upload};
 use lifecycle::{Consent, Refresh, RunCause, State};
 
-use super::{flag, unblocked};
+use super::{stop, unblocked};
 
 fn flags<const N: usize>() -> impl Iterator<Item = [bool; N]> {
     (0..1 << N).map(|bits: u32| std::array::from_fn(|index| bits >> index & 1 == 1))
@@ -28,13 +27,13 @@ fn consent_rules_hold_for_all_combinations() {
     let mut applied = 0;
     for (requester, allowed, is_on, may_destroy) in rules {
         for upload in uploads {
-            for [a, b, c, d, creator_may_apply, destroys_all, restored] in flags() {
+            for [a, b, c, d, creator_may_apply, destroys_all, is_paused] in flags() {
                 let queued = AutoApplySettings { user_runs: a, triggered_runs: b };
                 let settings = AutoApplySettings { user_runs: c, triggered_runs: d };
                 let cause = if requester == Requester::System { RunCause::Trigger } else { RunCause::User };
                 let (mut workspace, mut run) = unblocked(cause, State::PolicyChecked);
                 workspace.settings.auto_apply = settings;
-                workspace.flags.extend(restored.then(|| flag(Kind::Restored)));
+                workspace.pause.extend(is_paused.then(|| stop(1)));
                 run.facts.consent = Consent::of(requester, queued);
                 run.plan = Some(PlanSnapshot {
                     creator_may_apply,
@@ -43,7 +42,7 @@ fn consent_rules_hold_for_all_combinations() {
                     ..PlanSnapshot::default()
                 });
                 let expected = creator_may_apply
-                    && !restored
+                    && !is_paused
                     && allowed.contains(&upload)
                     && is_on(queued)
                     && is_on(settings)
@@ -64,10 +63,10 @@ fn consent_rules_hold_for_all_combinations() {
 
 #[test]
 fn matching_review_replaces_only_auto_apply_setting() {
-    let check = |user_runs, matches, destroys_all, restored: bool| {
+    let check = |user_runs, matches, destroys_all, is_paused: bool| {
         let (mut workspace, mut run) = unblocked(RunCause::Push, State::PolicyChecked);
         (workspace.settings.auto_apply.user_runs, workspace.settings.requires_review) = (user_runs, true);
-        workspace.flags.extend(restored.then(|| flag(Kind::Restored)));
+        workspace.pause.extend(is_paused.then(|| stop(1)));
         let plan = run.plan.as_mut().unwrap();
         (plan.review, plan.facts.destroys_all) =
             (Some(Review { number: 7, matches, refresh: Refresh::Full }), destroys_all);
@@ -79,10 +78,7 @@ fn matching_review_replaces_only_auto_apply_setting() {
         [Reason::NotReviewed, Reason::DiffersFromReview { number: 7, refresh: Refresh::Full }]
     );
     assert_eq!(check(false, true, true, false), [Reason::Destroys]);
-    assert_eq!(
-        check(false, true, true, true),
-        [Reason::Flag(Box::new(flag(Kind::Restored))), Reason::Destroys]
-    );
+    assert_eq!(check(false, true, true, true), [Reason::Destroys, Reason::paused(&stop(1))]);
 }
 
 #[test]
@@ -106,5 +102,22 @@ fn only_a_user_or_the_setting_lets_a_first_plan_be_auto_applied() {
         let (mut workspace, run) = unblocked(cause, State::PolicyChecked);
         workspace.settings.confirms_first_plan = setting;
         assert_eq!(readiness::of(&workspace, &run).confirmations == [Reason::FirstPlan], waits, "{cause:?}");
+    }
+}
+
+#[test]
+fn matching_review_counts_as_seen_unless_the_setting_asks_for_every_first_plan() {
+    for (matches, setting, expected) in [
+        (true, None, &[][..]),
+        (true, Some(true), &["first-plan"]),
+        (false, None, &["first-plan", "unreviewed-destruction", "differs-from-review"]),
+    ] {
+        let (mut workspace, mut run) = unblocked(RunCause::Push, State::PolicyChecked);
+        workspace.settings.confirms_first_plan = setting;
+        let plan = run.plan.as_mut().unwrap();
+        plan.review = Some(Review { number: 7, matches, refresh: Refresh::Full });
+        plan.facts.counts.destructions = 1;
+        let reasons = readiness::of(&workspace, &run).confirmations;
+        assert_eq!(Vec::from_iter(reasons.iter().map(|reason| reason.kind().description().code)), expected);
     }
 }

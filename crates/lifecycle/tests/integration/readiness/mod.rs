@@ -10,6 +10,7 @@ mod standing;
 use jiff::Timestamp;
 use lifecycle::consent::{AutoApplySettings, Requester};
 use lifecycle::id::RunId;
+use lifecycle::pause::{PauseReason, RunProfile};
 use lifecycle::queue::{Entry, Fetch};
 use lifecycle::readiness::{Lock, PlanSnapshot, RunSnapshot, WorkspaceSnapshot};
 use lifecycle::slots::{Pool, SlotUsage};
@@ -28,8 +29,9 @@ fn lock() -> Lock {
     Lock { by: "ada".into(), since: Timestamp::UNIX_EPOCH, reason: "maintenance".into() }
 }
 
-fn flag(kind: lifecycle::flag::Kind) -> lifecycle::flag::Flag {
-    lifecycle::flag::Flag::new(kind, "bob", jiff::Timestamp::UNIX_EPOCH)
+fn stop(run: u8) -> PauseReason {
+    let run = RunProfile { id: Some(id(run)), title: "Release".into(), ..RunProfile::default() };
+    PauseReason::of_stop(&run, "bob", Timestamp::UNIX_EPOCH)
 }
 
 fn entry(n: u8, state: State) -> Entry {
@@ -47,7 +49,7 @@ fn entry(n: u8, state: State) -> Entry {
 }
 
 /// A run that nothing blocks, alone in a workspace with auto-apply.
-fn unblocked(cause: RunCause, state: State) -> (WorkspaceSnapshot, RunSnapshot) {
+pub(crate) fn unblocked(cause: RunCause, state: State) -> (WorkspaceSnapshot, RunSnapshot) {
     let plan_only = matches!(cause, RunCause::PullRequest | RunCause::WorkingTree | RunCause::DriftCheck);
     let requester =
         if cause == RunCause::Trigger { Requester::System } else { Requester::User { auto_apply: None } };

@@ -9,7 +9,7 @@ use lifecycle::readiness::{self, RunSnapshot, WorkspaceSnapshot};
 use lifecycle::slots::SlotUsage;
 use lifecycle::{Consent, RunCause, State, Work, WorkspacePermissionSet as Access, rollout};
 
-use super::{FULL, flag, id, lock, unblocked};
+use super::{FULL, id, lock, stop, unblocked};
 
 type Snapshots = (WorkspaceSnapshot, RunSnapshot);
 
@@ -187,12 +187,7 @@ fn warning_is_said_once_and_without_the_name_of_its_setting() {
 #[test]
 fn stops_that_read_alike_give_one_warning() {
     let mut plan = waiting_plan();
-    let stop = |run| lifecycle::flag::Flag {
-        run: Some(id(run)),
-        subject: "Release".into(),
-        ..flag(lifecycle::flag::Kind::Stopped)
-    };
-    plan.0.flags = vec![stop(7), stop(8)];
+    plan.0.pause = vec![stop(7), stop(8)];
 
     assert_eq!(readiness::of(&plan.0, &plan.1).warnings().count(), 2);
     assert_eq!(step(&plan, "ada", Access::WRITE).warnings.len(), 1);

@@ -1,9 +1,9 @@
-//! Holds back the warning that ends the log of a first plan.
+//! Holds back the warning that ends the log of a first plan, or of one that a freeze holds.
 //!
 //! The daemon writes it for the Terraform CLI, which shows only the log. A follower gets it with the run's next step.
 
 use client::Run;
-use lifecycle::catalog::ReasonKind;
+use lifecycle::catalog::{BlockerKind, ReasonKind};
 
 /// How every warning starts.
 const START: &[u8] = b"Warning: ";
@@ -12,14 +12,14 @@ const MAX_LINE_BYTES: usize = 16 * 1024;
 
 /// Filters a plan's log, which arrives in chunks.
 #[derive(Debug, Default)]
-pub(super) struct FirstPlanNotice {
+pub(super) struct ClosingWarning {
     /// The start of a line, for as long as it may be the warning.
     held: Vec<u8>,
     /// Whether the current line is another one.
     is_passing: bool,
 }
 
-impl FirstPlanNotice {
+impl ClosingWarning {
     /// Returns what to show now. Only the last line of a log stays held.
     pub(super) fn push(&mut self, chunk: &[u8]) -> Vec<u8> {
         let mut shown = Vec::with_capacity(chunk.len());
@@ -47,10 +47,10 @@ impl FirstPlanNotice {
     }
 }
 
-/// Whether the run's log ends with the warning about a first plan.
+/// Whether the run's log ends with a warning that its next step repeats.
 pub(super) fn ends_log_of(run: &Run) -> bool {
-    let first_plan = ReasonKind::FirstPlan.description().code;
-    run.signalbox.wait_reasons.iter().any(|reason| reason.code == first_plan)
+    let codes = [ReasonKind::FirstPlan.description().code, BlockerKind::Freeze.description().code];
+    run.signalbox.wait_reasons.iter().any(|reason| codes.contains(&reason.code.as_str()))
 }
 
 fn may_be_warning(line: &[u8]) -> bool {
@@ -70,7 +70,7 @@ mod tests {
     /// What is shown and what stays held, which is the same for chunks of any size.
     fn filtered(log: &str) -> [String; 2] {
         let in_chunks = |size| {
-            let mut notice = FirstPlanNotice::default();
+            let mut notice = ClosingWarning::default();
             let mut shown = Vec::from_iter(log.as_bytes().chunks(size).flat_map(|chunk| notice.push(chunk)));
             shown.extend(notice.take_fragment());
             [shown, notice.take()].map(|bytes| String::from_utf8(bytes).unwrap())
