@@ -55,7 +55,7 @@ pub fn history(seed: u64, number: u64, required: &[Switch]) -> History {
             12 * usize::from(workspaces.contains(&Net)) * is_on(Switch::Rules) * is_on(Switch::PullRequests),
             Round::Reviews,
         ),
-        (8 * usize::from(workspaces.contains(&Net)) * is_on(Switch::Pauses), Round::Pause),
+        (12 * usize::from(workspaces.contains(&Net)) * is_on(Switch::Pauses), Round::Pause),
         (12 * is_on(Switch::Discovery), Round::Layout),
         (
             3 * usize::from(workspaces.contains(&Net)) * (is_on(Switch::Rules) + is_on(Switch::Freezes)),

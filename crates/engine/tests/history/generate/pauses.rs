@@ -23,11 +23,25 @@ impl Rounds {
         }
         let other = self.dice.pick(self.workspaces);
         let workspace = self.dice.pick(&[Net, other]);
+        if self.dice.chance(0.4) {
+            self.delete(workspace);
+        }
         self.start_pause(workspace);
         for _ in 0..self.dice.between(2, 5) {
             self.maybe(0.1, Self::disturbance);
             self.go_on(workspace);
         }
+    }
+
+    fn delete(&mut self, workspace: Workspace) {
+        if self.dice.chance(0.5) {
+            self.actions.push(Git(Remove(workspace, B)));
+        } else {
+            self.actions.push(Git(OpenRemoval(workspace, B)));
+            self.one_of(0.9, &[Ticks(1), Ticks(1), Git(Push(&[(Net, A)]))]);
+            self.actions.push(Git(Merge(0)));
+        }
+        self.one_of(0.5, &[User(workspace, Confirm)]);
     }
 
     fn writer(&mut self) -> Person {
