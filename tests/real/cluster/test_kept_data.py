@@ -28,7 +28,7 @@ CODES_SINCE_PAUSES = {
     "doubting": ["was-withheld"],
     # These had a confirmation, which a flag may have ended.
     "approved": ["auto-apply-off", "needs-approval", PAUSED, "confirmation-lapsed"],
-    "frozen": ["auto-apply-off", PAUSED, "confirmation-lapsed", "frozen"],
+    "frozen": ["frozen", "auto-apply-off", PAUSED, "confirmation-lapsed"],
 }
 
 
@@ -127,6 +127,7 @@ def with_pauses(answers):
 
 
 def assert_records(daemon, answers):
+    differences = []
     for path, recorded in answers["whole"].items():
         expected = stored_part(path, recorded)
         if expected is None:
@@ -134,7 +135,9 @@ def assert_records(daemon, answers):
         found = stored_part(path, document(daemon, path))
         # A release may add members to an apply.
         is_same = has(found, expected) if path.endswith("/applies") else found == expected
-        assert is_same, f"{path} was\n{expected}\nand is\n{found}"
+        if not is_same:
+            differences.append(f"{path} was\n{expected}\nand is\n{found}")
+    assert not differences, "\n".join(differences)
 
 
 def continue_with_records(daemon, runs):
