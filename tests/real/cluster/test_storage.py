@@ -251,10 +251,9 @@ def test_another_machine_adopts_the_database(remote, second, scratch):
     assert second.outputs("app") == FIRST
     assert (scratch / "started").read_text() == "apply\n"
     run = second.run("app", "--auto-apply", "--var=text=second")
-    wait_for(
-        "the plan to be held",
-        lambda: "the database was adopted" in str(second.api(f"runs/{run.id}/run-events")),
-    )
+    assert "the database was adopted" in run.expect_held().text()
+    # This machine has the code in another directory.
+    assert run.codes() == ["source-changed", "auto-apply-paused"]
     run.confirm().expect("Applied")
 
 
