@@ -96,8 +96,7 @@ async fn state_validation_matches_terraform() {
     {
         assert!(String::from_utf8_lossy(&push(&world, &content).stderr).contains(cause), "{cause}");
     }
-    // The current state has `"resources": null`, so it has lost those of the first.
-    let run = world.waits_for_review(crate::support::auto_apply(), "removed resources").await;
+    let run = world.waits_for_review(crate::support::auto_apply(), "admin pushed the state").await;
     world.confirm(&run).await;
     world.reaches(&run, "Applied").await;
 }

@@ -175,6 +175,12 @@ async fn find_by_prefix(prefix: &str, context: &Context) -> Result<String, Failu
 
 /// Looks up a workspace by name. If none exists, the error suggests a similar name.
 pub(crate) async fn workspace(name: &str, context: &Context) -> Result<Workspace, Failure> {
+    if name.is_empty() {
+        return Err(Failure::usage(
+            "the workspace's name is empty",
+            "`signalbox workspace list` shows the names",
+        ));
+    }
     let error = match context.client.workspace(name).await {
         Err(error @ ClientError::NotFound(_)) => error,
         found => return Ok(found?),

@@ -323,7 +323,7 @@ async fn print_result(
     pushed: &StateVersion,
     context: &Context,
 ) -> Result<(), Failure> {
-    let now = context.client.workspace(&workspace.name).await?;
+    let now = context.client.workspace_with_status(&workspace.name).await?;
     // A queued run may hold the workspace by now, which does not count as a lock.
     let locked = matches!(now.locked_by, Some(LockedBy::User(_)));
     let StateVersion { id, attributes, .. } = pushed;
@@ -337,5 +337,9 @@ async fn print_result(
     let (name, id) = (terminal::line(&workspace.name), terminal::line(id));
     context
         .output
-        .print(&format!("{name}: the state is {id} now, with serial {serial}; the workspace is {lock}\n"))
+        .print(&format!("{name}: the state is {id} now, with serial {serial}; the workspace is {lock}\n"))?;
+    if let Some(reason) = now.status.pause.first() {
+        context.output.note(&terminal::line(&format!("Auto-apply is paused. {}", reason.advice)));
+    }
+    Ok(())
 }

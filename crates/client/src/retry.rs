@@ -54,7 +54,7 @@ impl Run {
 
 impl Client {
     /// Replaces a run whose apply has not started with one of the current code and settings, and returns that. It belongs to the
-    /// same change, and raises no flag.
+    /// same change, and starts no pause.
     ///
     /// # Errors
     /// [`ClientError::Conflict`] for a plan-only run, or if the apply has started.

@@ -48,7 +48,7 @@ fn is_qualified(id: &str) -> bool {
 }
 
 /// Azure's IDs ignore case.
-pub(crate) fn canonical(id: &str) -> String {
+fn canonical(id: &str) -> String {
     if id.starts_with("/subscriptions/") { id.to_lowercase() } else { id.to_owned() }
 }
 

@@ -75,7 +75,7 @@ pub struct Basis {
     /// For the plan of a push, trigger or schedule, the address of each object that it deletes or replaces, with secrets masked.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub deletions: Vec<String>,
-    /// Whether a newer commit had changed the workspace when its apply began.
+    /// Whether a newer commit had changed the workspace when its apply began, or when it ended without changes.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_newer_commit: bool,
     /// The policy sets that have checked the plan. Releases up to format 5 did not record them.

@@ -215,7 +215,7 @@ fn paused(reason: &PauseReason, origin: Option<&str>, has_ended: bool) -> String
 impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Off => "auto-apply is off",
+            Self::Off => "auto-apply is off for this run",
             Self::SavedPlan => "a saved plan is never auto-applied",
             Self::NoPermission => "the user who queued the run lacks the permission to apply",
             Self::CreatorDistrusted => "the user who queued the run has since been suspended, or had a token revoked",

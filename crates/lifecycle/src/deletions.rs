@@ -1,6 +1,5 @@
 //! Which resources a push, trigger or schedule may delete unseen: those that `auto_apply_deletes` lists.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 const MAX_NAMED: usize = 5;
@@ -33,17 +32,12 @@ impl Unlisted {
 
     /// The setting with the patterns that it has, and those that the plan lacks.
     fn line(&self) -> Option<String> {
-        let resources = BTreeSet::from_iter(self.addresses.iter().map(|address| without_key(address)));
-        let patterns = self.patterns.iter().map(String::as_str).chain(resources.iter().copied());
+        let patterns = self.patterns.iter().chain(&self.addresses);
         let quoted = Vec::from_iter(patterns.map(|pattern| format!("{pattern:?}").replace("${", "$${")));
         (1..=MAX_SUGGESTED)
-            .contains(&resources.len())
+            .contains(&self.addresses.len())
             .then(|| format!("auto_apply_deletes = [{}]", quoted.join(", ")))
     }
-}
-
-fn without_key(address: &str) -> &str {
-    address.rsplit_once('[').filter(|_| address.ends_with(']')).map_or(address, |(resource, _)| resource)
 }
 
 impl fmt::Display for Unlisted {
@@ -85,8 +79,8 @@ mod tests {
     fn suggested_line_keeps_the_earlier_patterns_and_allows_the_plan() {
         let plan = ["a.b", "c.d[0]", "c.d[1]", "module.e[\"x\"].f.g"];
         let line = unlisted(&plan, &["a.*"]).unwrap().line().unwrap();
-        assert_eq!(line, r#"auto_apply_deletes = ["a.*", "c.d", "module.e[\"x\"].f.g"]"#);
-        assert_eq!(unlisted(&plan, &["a.*", "c.d", "module.e[\"x\"].f.g"]), None);
+        assert_eq!(line, r#"auto_apply_deletes = ["a.*", "c.d[0]", "c.d[1]", "module.e[\"x\"].f.g"]"#);
+        assert_eq!(unlisted(&plan, &["a.*", "c.d[0]", "c.d[1]", "module.e[\"x\"].f.g"]), None);
     }
 
     #[test]

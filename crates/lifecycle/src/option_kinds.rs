@@ -187,14 +187,21 @@ pub fn check_file(path: &str) -> Result<(), InvalidOption> {
 /// # Errors
 /// [`InvalidOption`] if the value is invalid.
 pub fn check_address_pattern(pattern: &str) -> Result<(), InvalidOption> {
+    let before_key = pattern.split('[').next().unwrap_or_default();
     let problem = match pattern {
         _ if pattern.is_empty() => "the pattern is empty",
-        _ if pattern.trim() != pattern => "the pattern starts or ends with a space",
+        _ if pattern.starts_with('!') => "a pattern cannot exclude resources",
+        _ if pattern.trim() != pattern || before_key.contains([' ', ',']) => {
+            "the pattern has a space or a comma"
+        }
         _ if pattern.len() > MAX_PATH => "the pattern is longer than 1024 bytes",
         _ if pattern.contains(char::is_control) => "the pattern contains a control character",
         _ => return Ok(()),
     };
-    Err(InvalidOption { problem, fix: "use a resource's address, in which `*` stands for any text" })
+    Err(InvalidOption {
+        problem,
+        fix: "list each address that may be deleted, in which `*` stands for any text",
+    })
 }
 
 /// Validates the name of a Terraform CLI workspace.
@@ -274,6 +281,16 @@ mod tests {
         assert_eq!(check_backend_key("secret_key"), Ok(()));
         for key in ["", "1a", "a.b", "a = 1\nb"] {
             assert!(check_backend_key(key).is_err(), "{key}");
+        }
+    }
+
+    #[test]
+    fn address_patterns_cannot_exclude_or_list() {
+        for pattern in ["*", "module.db", "a.b[\"x, y\"]"] {
+            assert_eq!(check_address_pattern(pattern), Ok(()), "{pattern}");
+        }
+        for pattern in ["", "!a.b", "a.b,c.d", "a.b c.d", "a.b[0] ", "a.b\nc"] {
+            assert!(check_address_pattern(pattern).is_err(), "{pattern}");
         }
     }
 

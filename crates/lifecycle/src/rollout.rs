@@ -106,6 +106,9 @@ pub struct Rollout {
     /// When the outputs last changed, which also identifies their version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outputs_changed_at: Option<Timestamp>,
+    /// The last run of the daemon that a user has said no to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stopped: Option<RunId>,
     /// The revision that succeeded last, with its hooks. An upload has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proven: Option<String>,

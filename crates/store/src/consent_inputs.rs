@@ -1,6 +1,6 @@
 //! Orders the launch of an apply with the changes that can make its consent lapse.
 //!
-//! Consent depends on the watched commit, variables, settings, permissions and upstream failures, which the engine reads before
+//! Consent depends on the watched commit, variables, settings, permissions and upstream pauses, which the engine reads before
 //! the launch's transaction. That transaction refuses the launch if any of them may have changed since. They have their own
 //! revisions, because a busy daemon's other writes would keep refusing it.
 

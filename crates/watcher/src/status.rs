@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use engine::repositories::Flow;
 use lifecycle::State;
 use lifecycle::id::WorkspaceId;
+use lifecycle::pause::Scope;
 use lifecycle::revision::Provenance;
 use lifecycle::status::{self, Facts, Finding, Status};
 use store::{
@@ -78,18 +79,19 @@ impl Watcher {
         Ok(workspaces.into_iter().map(with_status).collect())
     }
 
-    /// Where Terraform runs on users' machines, each apply pushes a state, and there is no plan to hold.
+    /// Where Terraform runs on users' machines, each apply pushes a state, and a pause matters only downstream.
     async fn add_pauses(&self, workspaces: &[&Workspace], all: &mut AllFacts) -> Result<(), store::Error> {
         let pauses = self.context.store().pause_reasons(&Vec::from_iter(all.keys().copied())).await?;
         let paused = Vec::from_iter(workspaces.iter().copied().filter(|one| pauses.contains_key(&one.id)));
         let settings = self.engine.public_settings(&paused).await?;
-        for (id, reasons) in pauses {
+        for (id, mut reasons) in pauses {
             let settings = settings.get(&id);
-            if settings.is_none_or(|settings| settings.execution_mode != ExecutionMode::Local) {
-                let facts = all.entry(id).or_default();
-                facts.pause = reasons;
-                facts.auto_applies = settings.is_some_and(engine::PublicSettings::auto_applies);
+            if settings.is_some_and(|settings| settings.execution_mode == ExecutionMode::Local) {
+                reasons.retain(|reason| reason.scope == Scope::Downstream);
             }
+            let facts = all.entry(id).or_default();
+            facts.pause = reasons;
+            facts.auto_applies = settings.is_some_and(engine::PublicSettings::auto_applies);
         }
         Ok(())
     }

@@ -170,6 +170,7 @@ async fn failed_apply_needs_attention_until_a_whole_run_succeeds() {
 
     let dropped = world.reaches(&world.queue("net").await, "Needs Confirmation").await;
     ok(&world, &format!("run discard {}", dropped.id));
+    ok(&world, "workspace resume net");
     ok(&world, "run start net --target terraform_data.first --auto-apply --follow");
 
     assert_eq!(status_of(&world, "net").await, "Partly applied");
@@ -185,6 +186,7 @@ async fn failed_apply_needs_attention_until_a_whole_run_succeeds() {
     assert_eq!(status_of(&world, "net").await, "Behind");
     ok(&world, &format!("run discard {}", waiting.id));
     assert_eq!(status_of(&world, "net").await, "Paused");
+    ok(&world, "workspace resume net");
     ok(&world, "run start net --auto-apply --follow");
     ok(&world, "run start net --destroy --auto-apply --follow");
     assert_eq!(status_of(&world, "net").await, "Destroyed");

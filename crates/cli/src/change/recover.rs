@@ -159,7 +159,7 @@ pub(super) async fn undo(
     } else {
         if !output.json {
             output.note(&format!(
-                "nothing is applied yet; review it with: signalbox change show {} --follow",
+                "an undo pauses auto-apply, and nothing is applied yet; review it with: signalbox change show {} --follow",
                 line(change)
             ));
         }

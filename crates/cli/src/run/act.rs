@@ -46,7 +46,9 @@ pub(super) async fn confirm(
         }
     } else {
         let run = context.client.run(&args.run.run).await?;
-        for warning in run.next_step().warnings.iter().chain(&prompt::age(&run)) {
+        let step = run.next_step();
+        let notes = step.notes.iter().filter(|_| !step.warnings.is_empty());
+        for warning in step.warnings.iter().chain(notes).chain(&prompt::age(&run)) {
             context.output.note(&terminal::line(warning));
         }
     }

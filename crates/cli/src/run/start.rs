@@ -87,7 +87,11 @@ pub(super) async fn undo(mut run: RunArg, follows: bool, context: &Context) -> R
     };
     let (run, workspace) =
         (context.client.run(queued).await?, names::workspace(&step.workspace, context).await?);
-    let remarks = [vec![step.describe()], remarks(None, &workspace, &run)].concat();
+    let remarks = [
+        vec![step.describe(), "An undo pauses auto-apply in its workspace.".to_owned()],
+        remarks(None, &workspace, &run),
+    ]
+    .concat();
     report(&run, &workspace, remarks, follows, context).await
 }
 

@@ -95,7 +95,7 @@ impl Context {
         }))
     }
 
-    pub(super) async fn readiness_with(
+    pub(crate) async fn readiness_with(
         &self,
         run: &Run,
         workspace: &Workspace,

@@ -7,13 +7,17 @@ use std::collections::{HashMap, HashSet};
 
 use lifecycle::branch::Status;
 use lifecycle::id::WorkspaceId;
-use lifecycle::pause::{Pause, PauseReason};
+use lifecycle::pause::{Pause, PauseReason, Scope};
 use store::Spread;
 use watcher_rules::Cursor;
 
 use crate::context::Context;
 
 type Upstream = Vec<(WorkspaceId, PauseReason)>;
+
+fn spreads(reason: &PauseReason) -> bool {
+    reason.scope == Scope::Downstream
+}
 
 /// The pause as it would be after a spread.
 fn after(pause: &Pause, upstream: &Upstream, has_something_to_apply: bool) -> Pause {
@@ -25,19 +29,29 @@ fn after(pause: &Pause, upstream: &Upstream, has_something_to_apply: bool) -> Pa
 impl Context {
     /// Spreads every pause.
     pub(crate) async fn spread_pauses(&self) -> Result<(), store::Error> {
-        self.spread(self.reached_by_pauses(None).await?, None).await
+        let registry = self.repositories.registry().await?;
+        if registry.dependencies.is_empty() {
+            return Ok(());
+        }
+        let holders = self.store.spreading_pauses().await?;
+        let reached =
+            HashSet::<_>::from_iter(holders.into_iter().flat_map(|id| registry.dependencies.descendants(id)));
+        self.spread(self.upstream_reasons(&Vec::from_iter(reached)).await?, None).await
     }
 
     /// Spreads pauses to this workspace, and from it.
     pub(crate) async fn spread_pauses_around(&self, workspace: WorkspaceId) -> Result<(), store::Error> {
-        self.spread(self.reached_by_pauses(Some(&[workspace])).await?, None).await
+        let mut reached = self.repositories.registry().await?.dependencies.descendants(workspace);
+        if !reached.is_empty() && !self.store.pause_reasons_of(workspace).await?.iter().any(spreads) {
+            reached.clear();
+        }
+        reached.push(workspace);
+        self.spread(self.upstream_reasons(&reached).await?, None).await
     }
 
     /// Spreads pauses to a workspace whose plan with changes is about to be recorded.
     pub(crate) async fn spread_pauses_to_plan(&self, workspace: WorkspaceId) -> Result<(), store::Error> {
-        let mut reached = self.reached_by_pauses(Some(&[workspace])).await?;
-        reached.retain(|id, _| *id == workspace);
-        self.spread(reached, Some(workspace)).await
+        self.spread(self.upstream_reasons(&[workspace]).await?, Some(workspace)).await
     }
 
     /// Those of the workspaces that are paused, or will be once they have something to apply.
@@ -46,41 +60,31 @@ impl Context {
         workspaces: &[WorkspaceId],
     ) -> Result<HashSet<WorkspaceId>, store::Error> {
         let mut pauses = self.store.pauses(workspaces).await?;
-        for (id, upstream) in self.reached_by_pauses(Some(workspaces)).await? {
+        for (id, upstream) in self.upstream_reasons(workspaces).await? {
             pauses.entry(id).or_default().receive(&upstream, true);
         }
-        let is_paused = |id: &WorkspaceId| pauses.get(id).is_some_and(|pause| !pause.reasons.is_empty());
-        Ok(workspaces.iter().copied().filter(is_paused).collect())
+        Ok(pauses.into_iter().filter(|(_, pause)| !pause.reasons.is_empty()).map(|(id, _)| id).collect())
     }
 
-    /// The workspaces downstream of a reason that spreads, each with all such reasons. `around` selects some workspaces, and those that
-    /// their own reasons reach.
-    async fn reached_by_pauses(
+    /// Those of the workspaces that are downstream of a reason that spreads, each with all such reasons.
+    async fn upstream_reasons(
         &self,
-        around: Option<&[WorkspaceId]>,
+        workspaces: &[WorkspaceId],
     ) -> Result<HashMap<WorkspaceId, Upstream>, store::Error> {
         let registry = self.repositories.registry().await?;
-        let dependencies = &registry.dependencies;
-        let around =
-            around.map(|ids| HashSet::<_>::from_iter(ids.iter().filter(|id| dependencies.contains(**id))));
-        if dependencies.is_empty() || around.as_ref().is_some_and(HashSet::is_empty) {
-            return Ok(HashMap::new());
+        let ancestors =
+            Vec::from_iter(workspaces.iter().map(|id| (*id, registry.dependencies.ancestors(*id))));
+        let all = HashSet::<_>::from_iter(ancestors.iter().flat_map(|(_, ids)| ids).copied());
+        let held = self.store.pause_reasons(&Vec::from_iter(all)).await?;
+        let mut found = HashMap::<_, Upstream>::new();
+        for (id, ancestors) in ancestors {
+            for holder in ancestors {
+                for reason in held.get(&holder).into_iter().flatten().filter(|reason| spreads(reason)) {
+                    found.entry(id).or_default().push((holder, reason.clone()));
+                }
+            }
         }
-        let is_selected = |id: &WorkspaceId| around.as_ref().is_none_or(|around| around.contains(id));
-        let mut held = HashMap::<_, Upstream>::new();
-        for (holder, reason) in self.store.spreading_pause_reasons().await? {
-            held.entry(holder).or_default().push((holder, reason));
-        }
-        let mut reached = HashSet::new();
-        for holder in held.keys() {
-            let downstream = dependencies.descendants(*holder).into_iter();
-            reached.extend(downstream.filter(|id| is_selected(holder) || is_selected(id)));
-        }
-        let upstream = |id: WorkspaceId| {
-            let ancestors = dependencies.ancestors(id);
-            (id, ancestors.iter().filter_map(|ancestor| held.get(ancestor)).flatten().cloned().collect())
-        };
-        Ok(reached.into_iter().map(upstream).collect())
+        Ok(found)
     }
 
     async fn spread(

@@ -45,8 +45,10 @@ impl RunRequest {
         let short_lived = if was_short_lived { earlier.short_lived.saturating_add(1) } else { 0 };
         request.options.repeats = Some(Box::new(Repeated { short_lived, ..earlier }));
         request.options.deleted_in.clone_from(&run.options.deleted_in);
-        // Removing the rule that a plan waited for starts no apply, and neither does planning it again.
-        let waited_for_person = run.facts.consent == Consent::None || run.approvals().was_unapproved;
+        // Ending the rule or the pause that a plan waited for starts no apply, and neither does planning it again.
+        let was_paused = run.basis().is_some_and(|basis| !basis.pause.is_empty());
+        let waited_for_person =
+            run.facts.consent == Consent::None || run.approvals().was_unapproved || was_paused;
         request.auto_apply = waited_for_person.then_some(false);
         request.destroy = run.facts.destroy;
         request

@@ -121,9 +121,11 @@ pub(crate) async fn conclude(
     // The apply may end a pause, which must have spread by then.
     if job == Job::Stage(Stage::Apply)
         && let Err(error) = Box::pin(context.spread_pauses_around(run.workspace)).await
-        && error.is_transient()
     {
-        return Err(error.into());
+        if error.is_transient() {
+            return Err(error.into());
+        }
+        tracing::error!(%error, run = %run.id, "can't pause downstream workspaces");
     }
     let concluded = match job {
         Job::Fetch => plan::conclude_fetch(context, run, ended).await,

@@ -141,6 +141,11 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
                     Box::pin(context.spread_pauses_to_plan(run.workspace)).await?;
                 }
                 basis.pause = context.store.pause_reasons_of(run.workspace).await?;
+                // An empty plan ends its creator's reasons at once. For any other, the launch of its apply records this.
+                if !plan.facts.has_changes && !basis.pause.is_empty() {
+                    let readiness = Box::pin(context.readiness_with(run, workspace, plan, None)).await?;
+                    basis.has_newer_commit = readiness.newer_commit.is_some();
+                }
                 basis.policy_sets = Some(PolicySets::default());
             }
             plan.basis = Some(Box::new(basis));

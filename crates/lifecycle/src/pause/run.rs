@@ -36,7 +36,7 @@ pub struct RunProfile {
     pub purpose: Purpose,
     /// Where its code came from.
     pub provenance: Provenance,
-    /// Whether a newer commit had changed the workspace before its apply began.
+    /// Whether a newer commit had changed the workspace before it took effect.
     pub has_newer_commit: bool,
     /// Whether it targets, excludes or replaces resources, or has not refreshed them all.
     pub has_options: bool,

@@ -67,11 +67,9 @@ const fn relies_on_setting(consent: Consent) -> bool {
     matches!(consent, Consent::WorkspaceSetting | Consent::TriggerSetting)
 }
 
-/// Whether a setting would apply the plan of a push, trigger or schedule, although it matches that of no merged pull request.
+/// Whether it is the plan of a push, trigger or schedule, and matches that of no merged pull request.
 fn is_unseen(run: &RunSnapshot, plan: &PlanSnapshot) -> bool {
-    relies_on_setting(run.facts.consent)
-        && run.origin.is_automatic()
-        && !plan.review.is_some_and(|review| review.matches)
+    run.origin.is_automatic() && !plan.review.is_some_and(|review| review.matches)
 }
 
 fn missing_authorization(
@@ -114,8 +112,11 @@ fn first_plan(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnaps
     let is_empty = basis.is_some_and(|basis| basis.is_external && !basis.state.has_resources);
     let is_new_state = relies_on_setting(consent) && is_unused && is_empty;
     // The state may be missing or another workspace's, wherever it is stored.
-    let is_unattended =
-        is_unseen(run, plan) && baseline.rollout.last_apply.is_none() && baseline.applied_code().is_none();
+    // No one has declared a discovered workspace, so whoever confirms its plan is warned too.
+    let is_unattended = (relies_on_setting(consent) || basis.is_some_and(|basis| basis.is_discovered))
+        && is_unseen(run, plan)
+        && baseline.rollout.last_apply.is_none()
+        && baseline.applied_code().is_none();
     let reasons = [
         workspace
             .settings
@@ -161,8 +162,9 @@ fn of_code(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot
     let destroys = run.facts.destroy || plan.facts.destroys_all;
     let deleted = basis.map_or(&[][..], |basis| &basis.deletions);
     // No pattern would lift those two reasons.
-    let unlisted = (is_unseen(run, plan) && !destroys && !is_unreviewed_push)
-        .then(|| Unlisted::among(plan.facts.counts.destructions, deleted, &workspace.settings.deletable));
+    let unlisted =
+        (relies_on_setting(run.facts.consent) && is_unseen(run, plan) && !destroys && !is_unreviewed_push)
+            .then(|| Unlisted::among(plan.facts.counts.destructions, deleted, &workspace.settings.deletable));
     let dependents = &run.relations.dependents;
     let reasons = [
         is_unreviewed_push.then_some(Reason::NotReviewed),

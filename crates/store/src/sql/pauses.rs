@@ -9,8 +9,6 @@ use super::read::{Record, time};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};
 
-const SELECT: &str = "SELECT workspace AS id, r.* FROM pause_reasons r WHERE ";
-
 /// A damaged reason must go on holding its workspace, and must be able to end.
 fn read(row: &Row) -> Result<(WorkspaceId, PauseReason), Error> {
     let record = Record::new(row)?;
@@ -32,8 +30,8 @@ pub(crate) async fn reasons(
     db: &mut Db,
     workspaces: &[WorkspaceId],
 ) -> Result<Vec<(WorkspaceId, PauseReason)>, Error> {
-    let mut select = Statement::new(SELECT);
-    super::push_in(select.push("workspace"), workspaces);
+    let mut select = Statement::new("SELECT workspace AS id, r.* FROM pause_reasons r WHERE workspace");
+    super::push_in(&mut select, workspaces);
     super::all(&select.push(" ORDER BY place").fetch_all(db).await?, read)
 }
 
@@ -41,10 +39,10 @@ pub(crate) async fn reasons_of(db: &mut Db, workspace: WorkspaceId) -> Result<Ve
     Ok(reasons(db, &[workspace]).await?.into_iter().map(|(_, reason)| reason).collect())
 }
 
-pub(crate) async fn spreading(db: &mut Db) -> Result<Vec<(WorkspaceId, PauseReason)>, Error> {
-    let mut select = Statement::new(SELECT);
-    select.push("scope = ").push_bind(Scope::Downstream.as_str()).push(" ORDER BY place");
-    super::all(&select.fetch_all(db).await?, read)
+pub(crate) async fn spreading(db: &mut Db) -> Result<Vec<WorkspaceId>, Error> {
+    let select = query("SELECT DISTINCT workspace FROM pause_reasons WHERE scope = $1");
+    let ids: Vec<String> = select.bind(Scope::Downstream.as_str()).all(db).await?;
+    Ok(ids.iter().filter_map(|id| id.parse().ok()).collect())
 }
 
 /// Omits a workspace that has neither a reason nor a receipt.

@@ -47,8 +47,8 @@ impl Records {
         sql::pauses::reasons_of(&mut self.reader().await?, workspace).await
     }
 
-    /// Every reason that spreads downstream, with its workspace.
-    pub async fn spreading_pause_reasons(&self) -> Result<Vec<(WorkspaceId, PauseReason)>, Error> {
+    /// The workspaces that have a reason which spreads downstream.
+    pub async fn spreading_pauses(&self) -> Result<Vec<WorkspaceId>, Error> {
         sql::pauses::spreading(&mut self.reader().await?).await
     }
 
@@ -102,8 +102,13 @@ impl Store {
             Box::pin(async move {
                 tx.invalidate_only(workspace);
                 let ended = change(tx, workspace, Pause::resume).await?;
-                for run in sql::runs::unfinished_in(tx.sql(), &[workspace]).await? {
-                    keep_with_plan(tx, run, &ended).await?;
+                for mut run in sql::runs::unfinished_in(tx.sql(), &[workspace]).await? {
+                    if keep_with_plan(&mut run, &ended)
+                        && let Some(plan) = &run.plan
+                    {
+                        tx.changed(Change::Run { workspace, run: run.id });
+                        sql::runs::set_plan(tx.sql(), run.id, plan).await?;
+                    }
                 }
                 Ok(ended)
             })
@@ -145,15 +150,24 @@ impl Store {
     }
 }
 
-/// Records the reasons with a plan that has yet to be applied, as if it had been made under them.
-async fn keep_with_plan(tx: &mut Tx, run: Run, reasons: &[PauseReason]) -> Result<(), Error> {
+/// Records the reasons with a plan that has not been applied, as if it had been made under them. Returns whether it has one.
+fn keep_with_plan(run: &mut Run, reasons: &[PauseReason]) -> bool {
     let is_unapplied = !(run.facts.plan_only || run.has_launched_apply() || reasons.is_empty());
-    let Some(mut plan) = run.plan.filter(|_| is_unapplied) else { return Ok(()) };
-    let Some(basis) = plan.basis.as_mut() else { return Ok(()) };
+    let Some(basis) = run.plan.as_mut().and_then(|plan| plan.basis.as_mut()).filter(|_| is_unapplied) else {
+        return false;
+    };
     basis.pause.retain(|known| reasons.iter().all(|reason| reason.key != known.key));
     basis.pause.extend_from_slice(reasons);
-    tx.changed(Change::Run { workspace: run.workspace, run: run.id });
-    sql::runs::set_plan(tx.sql(), run.id, &plan).await
+    true
+}
+
+/// Lets a plan that the daemon ends show whether a pause has held it, because the run that repeats it must then wait too.
+pub(super) async fn keep_with_dropped(tx: &mut Tx, run: &mut Run, happened: &RunEvent) -> Result<(), Error> {
+    if run.plan.is_some() && run.was_dropped() && happened.by.user().is_none() {
+        let reasons = sql::pauses::reasons_of(tx.sql(), run.workspace).await?;
+        keep_with_plan(run, &reasons);
+    }
+    Ok(())
 }
 
 /// `run` is the record after the event. Call it before the baseline is updated.

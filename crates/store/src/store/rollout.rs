@@ -10,7 +10,7 @@ use lifecycle::{Consent, Event, State};
 
 use super::Records;
 use crate::db::Db;
-use crate::record::{Run, RunEvent};
+use crate::record::{Intent, Run, RunEvent};
 use crate::writer::Tx;
 use crate::{Error, sql};
 
@@ -99,6 +99,10 @@ pub(super) async fn update(tx: &mut Tx, run: &Run, happened: &RunEvent) -> Resul
         baseline.applied = Some(AppliedCode { revision: None, seq });
     }
     let rollout = &mut baseline.rollout;
+    let is_stop = matches!(happened.event, Event::Discard | Event::Cancel) && happened.by.user().is_some();
+    if is_stop && happened.update.intent != Intent::Displacement && run.facts.cause.is_automatic() {
+        rollout.stopped = Some(run.id);
+    }
     match run.state {
         // It holds the same undo upstream, and says nothing about the current code.
         state

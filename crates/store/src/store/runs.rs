@@ -278,6 +278,7 @@ async fn change(
             .await?
             .map_err(|denied| RecordError::Denied(run.id, denied))?;
     }
+    Box::pin(pauses::keep_with_dropped(tx, &mut run, &happened)).await?;
     sql::runs::update(tx.sql(), &run).await?;
     // most events change only the state
     if happened.update != RunUpdate::default() {

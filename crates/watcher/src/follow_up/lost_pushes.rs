@@ -36,7 +36,9 @@ pub(super) async fn queue_again(context: &WatcherPort, workspace: &Workspace) ->
         Some(Vec::from_iter(Operation::ALL.into_iter().filter(|one| *one != Operation::PlanOnly)));
     let filter = RunFilter { workspace: Some(workspace.id), operations, ..RunFilter::default() };
     let newest = store.newest_runs(&filter, PageRequest::first(MAX_SEARCHED)).await?.items;
-    let Some(lost) = lost_run(&newest, &revision) else { return Ok(()) };
+    // The end of a pause lets later plans through, but does not bring back the one that was stopped.
+    let lost = lost_run(&newest, &revision).filter(|run| baseline.rollout.stopped != Some(run.id));
+    let Some(lost) = lost else { return Ok(()) };
     let request = RunRequest::replacing(lost, &format!("commit {revision:.10} is not applied yet"));
     queue_or_warn(context, lost, workspace, &request).await
 }

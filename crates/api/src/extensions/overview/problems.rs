@@ -100,8 +100,9 @@ pub(super) fn pauses(statuses: &[(Workspace, Status)]) -> Vec<OverviewItem> {
     let mut groups = Vec::from_iter(groups.into_values());
     groups.sort_by_key(|(reason, _)| Reverse((reason.at, &reason.key)));
     let item = |(reason, members): (&PauseReason, Vec<&Workspace>)| {
-        let names = Vec::from_iter(members.iter().take(MAX_NAMED).map(|one| one.name.as_str()));
-        let item = problem(Summary::Paused.label(), reason.to_string(), pauses::advice(&names.join(" ")), "");
+        let names = Vec::from_iter(members.iter().map(|one| one.name.as_str()));
+        let names = if names.len() > MAX_NAMED { "PATTERN".to_owned() } else { names.join(" ") };
+        let item = problem(Summary::Paused.label(), reason.to_string(), pauses::advice(&names), "");
         OverviewItem { since: Some(reason.at), ..naming(item, &members) }
     };
     groups.into_iter().map(item).collect()

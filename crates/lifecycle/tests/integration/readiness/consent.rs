@@ -121,3 +121,15 @@ fn matching_review_counts_as_seen_unless_the_setting_asks_for_every_first_plan()
         assert_eq!(Vec::from_iter(reasons.iter().map(|reason| reason.kind().description().code)), expected);
     }
 }
+
+#[test]
+fn first_plan_of_a_discovered_workspace_is_a_warning_without_auto_apply_too() {
+    for is_discovered in [false, true] {
+        let (mut workspace, mut run) = unblocked(RunCause::Push, State::NeedsConfirmation);
+        workspace.settings.confirms_first_plan = None;
+        run.facts.consent = Consent::None;
+        run.plan.as_mut().unwrap().basis =
+            Some(lifecycle::baseline::Basis { is_discovered, ..Default::default() });
+        assert_eq!(readiness::of(&workspace, &run).warnings().eq([&Reason::FirstPlan]), is_discovered);
+    }
+}

@@ -30,6 +30,16 @@ pub(super) struct Flag {
 }
 
 impl Flag {
+    /// An undo now knows its reason by its own change, and not by the one that it takes back. `options` are those of a run.
+    pub(super) fn seen_by(self, options: &Value) -> Self {
+        let is = |own: &Option<String>, undone: &Value| own.as_ref().is_some_and(|own| undone == own);
+        let undoes = &options["undoes"];
+        if self.kind == "undone" && (is(&self.run, &undoes["run"]) || is(&self.change, &undoes["change"])) {
+            return Self { change: options["change"].as_str().map(str::to_owned), ..self };
+        }
+        self
+    }
+
     /// Stored confirmations name it by this.
     pub(super) fn key(&self) -> String {
         format!("{} {}", self.kind, self.run.as_ref().unwrap_or(&self.subject)).trim_end().to_owned()

@@ -17,7 +17,7 @@ use crate::sql::read::{Record, time};
 const OF_PLANS: Rewrite = Rewrite {
     column: "plan",
     candidates: r#"plan LIKE '%flags":[%' OR plan LIKE '%"ground":%'"#,
-    edit: |plan, _, _| reshape(plan),
+    edit: |plan, _, options| reshape(plan, options),
 };
 
 /// Auto-apply looks at these plans again, and would find fewer reasons to wait.
@@ -35,10 +35,13 @@ pub(super) async fn convert(db: &mut Db, now: Timestamp) -> Result<(), Error> {
     hold_lapsed(db, &doubted).await
 }
 
-/// A confirmation may have lapsed for a doubt about its commit, or for a flag of its run's creator, and would now count again.
+/// A confirmation that has lapsed would count again if the cause was a flag of its run's creator, or a doubt: one about its commit,
+/// or that of an earlier run which has failed since.
 async fn hold_lapsed(db: &mut Db, doubted: &HashSet<String>) -> Result<(), Error> {
     let select = r#"SELECT r.id, r.options, r.plan,
-        (SELECT count(*) FROM pause_reasons p WHERE p.workspace = r.workspace AND p.scope = 'others' AND p.by_user = r.created_by) AS own
+        (SELECT count(*) FROM pause_reasons p WHERE p.workspace = r.workspace AND p.scope = 'others' AND p.by_user = r.created_by) +
+        (SELECT count(*) FROM runs o WHERE o.seq < r.seq AND o.workspace <> r.workspace AND o.final = 1 AND o.operation <> 'plan_only'
+            AND o.state NOT IN ('applied', 'no-changes') AND o.state_changed_at > r.created_at) AS causes
         FROM runs r WHERE r.final = 0 AND r.state IN ('needs-confirmation', 'policy-checked', 'planned-and-saved')
         AND r.plan LIKE '%"confirmations":[{%'"#;
     for row in query(select).fetch_all(db).await? {
@@ -46,7 +49,7 @@ async fn hold_lapsed(db: &mut Db, doubted: &HashSet<String>) -> Result<(), Error
         let options: Value = record.json("options").unwrap_or_default();
         let commits = [&options["commit"]["sha"], &options["commit"]["revision"]["sha"]];
         let is_doubted = commits.iter().filter_map(|sha| sha.as_str()).any(|sha| doubted.contains(sha));
-        if (is_doubted || record.get::<i64>("own")? > 0)
+        if (is_doubted || record.get::<i64>("causes")? > 0)
             && let Some(plan) = record.json("plan").ok().and_then(hold)
         {
             let update = query("UPDATE runs SET plan = $2 WHERE id = $1");
@@ -61,7 +64,7 @@ async fn convert_flags(db: &mut Db) -> Result<(), Error> {
     let rows = query("SELECT workspace AS id, r.* FROM pause_reasons r").fetch_all(db).await?;
     for row in &rows {
         let record = Record::new(row)?;
-        let flag = Flag {
+        let mut flag = Flag {
             kind: record.get("reason_key")?,
             by: record.get("by_user")?,
             at: record.get("at")?,
@@ -70,13 +73,26 @@ async fn convert_flags(db: &mut Db) -> Result<(), Error> {
             subject: record.get("sentence")?,
             reaches_downstream: record.get::<&str>("scope")? == "downstream",
         };
-        query("UPDATE pause_reasons SET reason_key = $3, scope = $4, by_user = $5, sentence = $6 WHERE workspace = $1 AND place = $2")
+        if let Some(undone) = flag.run.as_ref().filter(|_| flag.kind == "undone") {
+            let select = query(
+                "SELECT options FROM runs WHERE workspace = $1 AND options LIKE $2 ORDER BY seq DESC LIMIT 1",
+            );
+            let select =
+                select.bind(record.get::<String>("id")?).bind(format!(r#"%"undoes":{{"run":"{undone}"%"#));
+            let options =
+                select.optional::<String>(db).await?.and_then(|json| serde_json::from_str(&json).ok());
+            flag = flag.seen_by(&options.unwrap_or_default());
+        }
+        let update = "UPDATE pause_reasons SET reason_key = $3, scope = $4, by_user = $5, sentence = $6, change_id = $7 \
+            WHERE workspace = $1 AND place = $2";
+        query(update)
             .bind(record.get::<String>("id")?)
             .bind(record.get::<i64>("place")?)
             .bind(flag.key())
             .bind(flag.scope())
             .bind(flag.user())
             .bind(flag.sentence())
+            .bind(flag.change.clone())
             .execute(db)
             .await?;
     }
@@ -106,8 +122,8 @@ async fn convert_doubts(db: &mut Db, now: Timestamp) -> Result<HashSet<String>, 
         });
         if has_rejected_part {
             let insert = "INSERT INTO pause_reasons (workspace, place, reason_key, scope, by_user, at, sentence) \
-                SELECT $1, 0, 'auto-apply-paused doubt', 'workspace', $2, $3, $4 \
-                WHERE NOT EXISTS (SELECT 1 FROM pause_reasons WHERE workspace = $1)";
+                SELECT $1, -1, 'auto-apply-paused doubt', 'workspace', $2, $3, $4 \
+                WHERE NOT EXISTS (SELECT 1 FROM pause_reasons WHERE workspace = $1 AND scope <> 'others')";
             let sentence = "a user stopped a change in another workspace, and its part here is not applied";
             query(insert).bind(id).bind(DAEMON).bind(time(now)).bind(sentence).execute(db).await?;
         }
@@ -126,14 +142,16 @@ async fn convert_doubts(db: &mut Db, now: Timestamp) -> Result<HashSet<String>, 
     Ok(commits.filter_map(Value::as_str).map(str::to_owned).collect())
 }
 
-fn reshape(mut plan: Value) -> Option<Value> {
+fn reshape(mut plan: Value, options: &Value) -> Option<Value> {
     let basis = plan.get_mut("basis")?.as_object_mut()?;
     let mut reasons = Vec::new();
     for flag in basis.remove("flags").iter().filter_map(Value::as_array).flatten() {
-        reasons.push(Flag::deserialize(flag).ok()?.reason(None));
+        reasons.push(Flag::deserialize(flag).ok()?.seen_by(options).reason(None));
     }
     for upstream in basis.remove("upstream_flags").iter().filter_map(Value::as_array).flatten() {
-        reasons.push(Flag::deserialize(&upstream["flag"]).ok()?.reason(Some(&upstream["workspace"])));
+        reasons.push(
+            Flag::deserialize(&upstream["flag"]).ok()?.seen_by(options).reason(Some(&upstream["workspace"])),
+        );
     }
     basis.insert("pause".to_owned(), reasons.into());
     let claims = plan.pointer_mut("/basis/destruction/claims").and_then(Value::as_array_mut);

@@ -46,7 +46,25 @@ fn resume_during_a_freeze_starts_no_apply_after_it() {
     single(&[])
         .perform(&[Control(StartFreeze), PUSH_A, Ticks(4), PAUSE, resume(Net)])
         .after(&[Control(EndFreezes), Ticks(4)])
-        .expect_warnings(Net, PAUSED);
+        .expect_last(Net, NeedsConfirmation);
+}
+
+#[test]
+fn plan_that_a_pause_has_held_waits_when_it_is_repeated() {
+    single(&[Policies])
+        .after(&[PAUSE, PUSH_A])
+        .after(&[resume(Net), User(Net, PlanAgain)])
+        .expect_last(Net, lifecycle::State::PolicyChecked);
+}
+
+#[test]
+fn stopped_push_is_not_queued_again_after_a_resume() {
+    single(&[])
+        .after(&STOP)
+        .after(&[resume(Net)])
+        .after(&[User(Net, Queue(Kind::Destroy))])
+        .after(&[User(Net, Discard)])
+        .expect_last(Net, DISCARDED);
 }
 
 #[test]
