@@ -96,7 +96,9 @@ async fn state_validation_matches_terraform() {
     {
         assert!(String::from_utf8_lossy(&push(&world, &content).stderr).contains(cause), "{cause}");
     }
-    let run = world.waits_for_review(crate::support::auto_apply(), "admin pushed the state").await;
+    let run = world
+        .waits_for_review(crate::support::auto_apply(), "admin rolled the state back or replaced it")
+        .await;
     world.confirm(&run).await;
     world.reaches(&run, "Applied").await;
 }
