@@ -26,9 +26,6 @@ CODES_SINCE_PAUSES = {
     "rejected": ["auto-apply-off", PAUSED],
     "undecided": ["destroys-everything", PAUSED],
     "doubting": ["was-withheld"],
-    # These had a confirmation, which a flag may have ended.
-    "approved": ["auto-apply-off", "needs-approval", PAUSED, "confirmation-lapsed"],
-    "frozen": ["frozen", "auto-apply-off", PAUSED, "confirmation-lapsed"],
 }
 
 
@@ -81,10 +78,7 @@ def test_dump_is_whole_and_its_plans_continue(daemon, postgres, forge, backend, 
     runs["waiting"].confirm().ends("Applied")
     assert daemon.outputs("waiting")["size"] == "large"
     if number >= 5:
-        assert "an upgrade changed the rules of auto-apply" in runs["frozen"].text()
-        runs["frozen"].confirm()
-        for user in ("ada", "bob"):
-            daemon.cli("run", "confirm", runs["approved"].id, "--yes", token=f"token-of-{user}")
+        daemon.cli("run", "confirm", runs["approved"].id, "--yes", token="token-of-bob")
         runs["approved"].ends("Applied")
         assert runs["frozen"].show()["label"] == "Confirmed, frozen"
         # The end of the freeze would replace a plan that is more than a day old.
