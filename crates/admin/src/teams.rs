@@ -253,7 +253,10 @@ impl Admin {
         given: WorkspacePermissionSet,
         place: &str,
     ) -> Result<(), Refusal> {
-        if own.contains(given) {
+        // Whoever may download the state may also view it.
+        let view =
+            own.contains(WorkspacePermissionSet::READ_STATE).then_some(WorkspacePermissionSet::VIEW_STATE);
+        if own.union(view.unwrap_or_default()).contains(given) {
             return Ok(());
         }
         let takes =

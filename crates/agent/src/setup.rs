@@ -54,6 +54,12 @@ pub(crate) fn open(options: Options) -> Result<(Shared, Poll, BTreeSet<Ticket>),
         options;
     let unusable = |source: io::Error| Error::DataDir { path: path.clone(), source };
     let data_dir = DataDir::open(&path).map_err(unusable)?;
+    // An agent on a full or read-only disk takes no job, but still delivers the results that it has.
+    if let Err(error) = runner::neighbours::record(&data_dir.path, &machine.hidden)
+        && data_dir.problem().is_none()
+    {
+        return Err(unusable(error));
+    }
     let tickets = data_dir.tickets().map_err(unusable)?;
     let poll = Poll {
         name,

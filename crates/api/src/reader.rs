@@ -8,8 +8,8 @@ use lifecycle::access::Action;
 use lifecycle::id::{ConfigurationVersionId, Id, Kind, OrganizationId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::org_queue::OrgQueue;
 use lifecycle::{Backing, OrganizationPermissionSet};
+use mask::Mask;
 use review::Maskable;
-use runner::Mask;
 use store::{
     ConfigurationVersion, Digest, Extent, Object, ObjectData, Run, StateOutput, StateUpload, StateVersion,
     Workspace,
@@ -228,18 +228,20 @@ impl Reader {
         if version.meta.is_encrypted() {
             return Ok(self.recorded_outputs(&workspace, Some(version.id)).await?.unwrap_or_default());
         }
-        let mut outputs = self.outputs_in(&workspace, self.content(version)?, version.size).await?;
-        let former = Box::pin(self.api.engine().former_secrets(&workspace, &[version])).await?;
-        if former.are_all && former.mask.is_none() {
-            return Ok(outputs);
+        let secrets = Box::pin(self.api.engine().state_secrets(&workspace, &[version])).await?;
+        self.outputs_in(secrets, self.content(version)?, version.size).await
+    }
+
+    /// Call it before serving a state or a sensitive output. A run that gets one must hide what its workspace hides.
+    pub(crate) async fn share_secrets_of(
+        &self,
+        workspace: WorkspaceId,
+        version: Option<&StateVersion>,
+    ) -> Result<()> {
+        if let authz::Principal::Run(acting) = self.user.principal() {
+            Box::pin(self.api.engine().mask_outputs_in_run(acting.run, workspace, version)).await?;
         }
-        let mark = move || {
-            let has_secret =
-                |value: &str| !former.are_all || former.mask.iter().any(|mask| mask.is_in(value));
-            outputs.iter_mut().for_each(|output| output.sensitive |= has_secret(output.value.get()));
-            outputs
-        };
-        Ok(async_util::blocking(mark).await)
+        Ok(())
     }
 
     /// The outputs to include in another document, which must stay readable if the state is invalid.
@@ -259,16 +261,16 @@ impl Reader {
         let recorded = self.api.store().state_binding(workspace.id).await?.outputs;
         let Some(recorded) = recorded.filter(|recorded| recorded.state == state) else { return Ok(None) };
         let size = self.api.store().blobs().open(recorded.blob).await?.len();
-        self.outputs_in(workspace, recorded.blob, size).await.map(Some)
+        let secrets = Box::pin(self.api.engine().state_secrets(workspace, &[])).await?;
+        self.outputs_in(secrets, recorded.blob, size).await.map(Some)
     }
 
     async fn outputs_in(
         &self,
-        workspace: &Workspace,
+        secrets: engine::StateSecrets,
         blob: store::Digest,
         size: u64,
     ) -> Result<Vec<StateOutput>> {
-        let mask = self.api.engine().mask_of(workspace).await?;
         // One copy for parsing and one for the response.
         let share = self.api.budget().take(2 * size).await?;
         let mut outputs = self.api.store().blobs().state_outputs(blob).await?;
@@ -279,9 +281,8 @@ impl Reader {
         }
         let state = self.api.store().blobs().read(blob).await?;
         let mark = move || {
-            let credentials = Mask::of(&Maskable::of(&[], &state).all);
-            let has_secret =
-                |value: &str| mask.as_deref().into_iter().chain(&credentials).any(|mask| mask.is_in(value));
+            let mask = Mask::of(secrets.texts.iter().chain(&Maskable::of(&[], &state).all));
+            let has_secret = |value: &str| !secrets.are_all || mask.iter().any(|mask| mask.is_in(value));
             outputs.iter_mut().for_each(|output| output.sensitive |= has_secret(output.value.get()));
             outputs
         };

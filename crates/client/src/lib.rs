@@ -82,5 +82,5 @@ pub use wire::{
     Tone, VcsExplanation, WorkspaceSource,
 };
 pub use workspace::{LockedBy, Workspace};
-pub use workspace_settings::{ACCESS_LEVELS, Grant};
+pub use workspace_settings::{ACCESS_LEVELS, Grant, access_level};
 pub use workspaces::WorkspaceFilter;

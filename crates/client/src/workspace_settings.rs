@@ -10,8 +10,30 @@ use crate::labels::tag_resources;
 use crate::resources::{body, to_one};
 use crate::{Client, ClientError, Workspace};
 
-/// The access levels of a team in a workspace, lowest first.
-pub const ACCESS_LEVELS: [&str; 4] = ["read", "plan", "write", "admin"];
+/// The access levels of a team in a workspace, lowest first. As in the config file, `read` shows the state only with its secrets
+/// masked. `read-state` is the API's `read`, which can download it.
+pub const ACCESS_LEVELS: [&str; 5] = ["read", "read-state", "plan", "write", "admin"];
+
+/// The attributes that grant one of the [`ACCESS_LEVELS`].
+fn level_attributes(level: &str) -> Value {
+    match level {
+        "read" => json!({
+            "access": "custom", "runs": "read", "variables": "read", "state-versions": "masked", "sentinel-mocks": "none",
+            "workspace-locking": false, "run-tasks": false, "policy-overrides": false,
+        }),
+        "read-state" => json!({ "access": "read" }),
+        level => json!({ "access": level }),
+    }
+}
+
+/// The one of the [`ACCESS_LEVELS`] that a team has, or `custom`.
+pub fn access_level(access: &TeamAccessAttributes) -> &str {
+    match &*access.access {
+        "read" => "read-state",
+        _ if json!(access) == level_attributes("read") => "read",
+        level => level,
+    }
+}
 
 /// A team's access to a workspace.
 #[derive(Debug, Clone, PartialEq)]
@@ -109,13 +131,13 @@ impl Client {
             "workspace": to_one::<WorkspaceAttributes>(workspace_id),
             "team": to_one::<TeamAttributes>(team_id),
         });
-        let body = body::<TeamAccessAttributes>(&json!({ "access": level }), relationships);
+        let body = body::<TeamAccessAttributes>(&level_attributes(level), relationships);
         self.post(self.v2(["team-workspaces"]), &body).await
     }
 
     /// Changes the level of a team's access.
     pub async fn update_access(&self, id: &str, level: &str) -> Result<TeamAccess, ClientError> {
-        let body = body::<TeamAccessAttributes>(&json!({ "access": level }), json!({}));
+        let body = body::<TeamAccessAttributes>(&level_attributes(level), json!({}));
         self.patch(self.v2(["team-workspaces", id]), &body).await
     }
 

@@ -138,20 +138,17 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
     let components =
         version.map(|version| format!("engine {engine} {version}")).into_iter().chain(components.lines(root));
     // The key in an address can be a secret.
-    let mask = secrets::of_workspace(context, &workspace).await?;
+    let mask = secrets::mask_of(secrets::of_workspace(context, &workspace).await?).await;
     let lines = |lines: Vec<String>| String::from_iter(lines.iter().map(|line| text::escaped(line) + "\n"));
-    let inventory = Inventory {
-        components: secrets::masked(mask.as_ref(), lines(components.collect())).await?,
-        resources: lines(match mask {
-            Some(mask) => {
-                async_util::blocking(move || {
-                    addresses.into_iter().map(|one| mask.masked_address(one)).collect()
-                })
-                .await
-            }
-            None => Vec::from_iter(addresses),
-        }),
-    };
+    let components = lines(components.collect());
+    let inventory = async_util::blocking(move || match mask {
+        Some(mask) => Inventory {
+            components: mask.masked(components),
+            resources: lines(addresses.into_iter().map(|one| mask.masked_address(one)).collect()),
+        },
+        None => Inventory { components, resources: lines(Vec::from_iter(addresses)) },
+    })
+    .await;
     Ok(store.set_inventory(sources, inventory, objects).await?)
 }
 

@@ -104,8 +104,12 @@ impl Forge {
         self.client.write_delay(allowance)
     }
 
-    /// Whether the forge says now that the repository is not public. GitHub charges nothing while the repository is unchanged.
+    /// Whether the repository's pull requests are not public now. GitHub charges nothing while the repository is unchanged.
     pub async fn is_private(&self) -> Result<bool, Error> {
+        Ok(self.is_called_private().await? && !self.dialect.has_public_pull_requests(&self.client).await?)
+    }
+
+    async fn is_called_private(&self) -> Result<bool, Error> {
         let mut last = self.visibility.lock().await;
         let request = last.as_ref().map_or(Request::Get, |(etag, _)| Request::Revalidate(etag));
         let response = self.client.send(request, "").await?;

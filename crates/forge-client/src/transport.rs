@@ -35,6 +35,8 @@ pub(crate) struct Transport {
 #[derive(Clone, Copy)]
 pub(crate) enum Request<'a> {
     Get,
+    /// A GET without the token.
+    Anonymous,
     /// A conditional GET with this ETag.
     Revalidate(&'a HeaderValue),
     Write(&'a Method, &'a Value),
@@ -126,7 +128,7 @@ impl Transport {
             return Ok(response);
         }
         let method = match request {
-            Request::Get | Request::Revalidate(_) => "GET",
+            Request::Get | Request::Anonymous | Request::Revalidate(_) => "GET",
             Request::Write(method, _) => method.as_str(),
             Request::Query(_) => "POST",
         };
@@ -151,14 +153,16 @@ impl Transport {
     async fn exchange(&self, request: Request<'_>, path: &str, token: &Secret) -> Result<Response, Error> {
         let (http, url) = (self.http.clone()?, format!("{}{path}", self.base));
         let builder = match request {
-            Request::Get => http.get(url),
+            Request::Get | Request::Anonymous => http.get(url),
             Request::Revalidate(etag) => http.get(url).header(IF_NONE_MATCH, etag),
             Request::Query(body) => http.post(url).json(body),
             Request::Write(method, body) => http.request(method.clone(), url).json(body),
         };
-        let builder = builder.bearer_auth(token.expose()).header(ACCEPT, "application/json");
+        let builder = builder.header(ACCEPT, "application/json");
+        let builder =
+            if matches!(request, Request::Anonymous) { builder } else { builder.bearer_auth(token.expose()) };
         let cost = match request {
-            Request::Get | Request::Revalidate(_) => Cost::Read,
+            Request::Get | Request::Anonymous | Request::Revalidate(_) => Cost::Read,
             Request::Query(_) => Cost::Query,
             Request::Write(..) => Cost::Write,
         };

@@ -29,6 +29,9 @@ pub struct CheckRequest {
     pub plan_json: PathBuf,
     /// The run, as policies see it under `input.run`.
     pub run: serde_json::Value,
+    /// Further values to mask in the policies' output.
+    #[serde(default)]
+    pub secrets: Vec<String>,
     /// The policy sets in the order in which they are evaluated.
     pub sets: Vec<SetRequest>,
     /// The number of Sentinel policies to evaluate concurrently.
@@ -138,6 +141,7 @@ fn check_with_progress(
     let plan =
         fs::read_to_string(path).map_err(|source| CheckError::Unreadable { path: path.clone(), source })?;
     let input = Input::new(plan, request.run.clone())
+        .map(|input| input.with_secrets(request.secrets.clone()))
         .map_err(|source| CheckError::Plan { path: path.clone(), source })?;
     let input = Arc::new(input);
     let sets = request.sets.iter().map(|set| check_set(set, &input, request.threads, tell)).collect();

@@ -19,6 +19,7 @@ pub struct Input {
     #[cfg(feature = "rego")]
     rego: OnceLock<Result<regorus::Value, String>>,
     plan: OnceLock<Result<Data, String>>,
+    further_secrets: Vec<String>,
     secrets: OnceLock<Secrets>,
     sentinel: OnceLock<Result<Vec<NamedImport>, String>>,
 }
@@ -51,9 +52,16 @@ impl Input {
             #[cfg(feature = "rego")]
             rego: OnceLock::new(),
             plan: OnceLock::new(),
+            further_secrets: Vec::new(),
             secrets: OnceLock::new(),
             sentinel: OnceLock::new(),
         })
+    }
+
+    /// Sets the secrets of the run, of which the plan can have unmarked copies.
+    #[must_use]
+    pub fn with_secrets(self, further_secrets: Vec<String>) -> Self {
+        Self { further_secrets, ..self }
     }
 
     /// Returns the raw plan JSON.
@@ -86,7 +94,7 @@ impl Input {
     }
 
     /// Returns the values to mask in policy output: those that the plan marks as sensitive, and the run's sensitive
-    /// variables, which the Terraform configuration may not have marked.
+    /// variables and other secrets, which the Terraform configuration may not have marked.
     pub(crate) fn secrets(&self) -> &Secrets {
         self.secrets.get_or_init(|| {
             // Policies never see a plan that cannot be parsed.
@@ -99,7 +107,7 @@ impl Input {
                     Secrets::collect(value, &mut texts);
                 }
             }
-            Secrets::new(texts)
+            Secrets::new(texts.into_iter().chain(self.further_secrets.iter().cloned()))
         })
     }
 

@@ -28,6 +28,26 @@ pub enum Json {
 }
 
 impl Json {
+    /// The same value as `serde_json` has it.
+    #[must_use]
+    pub fn to_plain(&self) -> serde_json::Value {
+        use serde_json::Value;
+        match self {
+            Self::Null => Value::Null,
+            Self::Bool(value) => (*value).into(),
+            // A number that would be rounded is passed as a string.
+            Self::Number(digits) => serde_json::from_str::<Value>(digits)
+                .ok()
+                .filter(|number| serde_json::to_string(number).is_ok_and(|text| text == *digits))
+                .unwrap_or_else(|| digits.as_str().into()),
+            Self::Text(text) | Self::Opaque(text) => text.as_str().into(),
+            Self::List(items) => items.iter().map(Self::to_plain).collect(),
+            Self::Object(members) => {
+                members.iter().map(|(key, member)| (key.clone(), member.to_plain())).collect()
+            }
+        }
+    }
+
     /// A member of an object.
     #[must_use]
     pub fn get(&self, key: &str) -> Option<&Self> {

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::finder::Finder;
+use mask::Mask;
+
 use crate::state::State;
 use crate::{PlanMarks, PlanSecrets};
 
@@ -16,6 +17,10 @@ pub struct Maskable {
     pub all: Vec<String>,
     /// Those that only the state marks, such as the last value of a data source. A review of the plan cannot know them.
     pub former: Vec<String>,
+    /// Those that only the plan marks. After its apply, the state may still hold their copies.
+    pub planned: Vec<String>,
+    /// The values of the plan's sensitive variables. They are secrets whether or not they look like credentials.
+    pub variables: Vec<String>,
 }
 
 impl Maskable {
@@ -30,13 +35,14 @@ impl Maskable {
         let mut addresses = Vec::from_iter(state.addresses().cloned());
         let mut json = serde_json::Deserializer::from_slice(plan);
         let planned = PlanSecrets::scan(&mut json, &mut |_, (address, _), _| addresses.push(address));
-        let planned = planned.unwrap_or_default().texts;
-        let mut texts: BTreeSet<_> = &state.credentials() | &planned;
+        let PlanSecrets { texts: planned, variables, .. } = planned.unwrap_or_default();
+        let stored = state.credentials();
+        let mut texts: BTreeSet<_> = &stored | &planned;
         // Addresses are public, and the progress of an apply is read from those in its log.
-        let finder = Finder::new(&texts);
-        let in_addresses = addresses
-            .iter()
-            .flat_map(|address| finder.matches(address).into_iter().map(|range| &address[range]));
+        let mask = Mask::of(&texts);
+        let in_addresses = addresses.iter().flat_map(|address| {
+            mask.iter().flat_map(|mask| mask.find_in_value(address)).filter_map(|range| address.get(range))
+        });
         // A mask spares an ordinary word there in any case.
         for text in in_addresses.filter(|text| !text::word::is_ordinary(text.as_bytes())) {
             texts.remove(text);
@@ -47,7 +53,8 @@ impl Maskable {
             bytes += text.len();
             bytes <= MAX_BYTES
         });
-        let former = all.iter().filter(|text| !planned.contains(*text)).cloned().collect();
-        Self { all, former }
+        let except =
+            |others: &BTreeSet<_>| all.iter().filter(|text| !others.contains(*text)).cloned().collect();
+        Self { former: except(&planned), planned: except(&stored), variables, all }
     }
 }

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io::Read;
 
+use mask::Mask;
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
 use crate::credential::Name;
-use crate::finder::Finder;
 use crate::marked::{Marked, name_of_resource};
 use crate::placeholder::Placeholders;
 use crate::read::Source;
@@ -30,7 +30,9 @@ type Each<'e> = &'e mut dyn FnMut(&str, Key, Source);
 #[derive(Debug, Default)]
 pub struct PlanSecrets {
     pub(crate) texts: BTreeSet<String>,
-    finder: Finder,
+    /// The values of the variables that the root module declares sensitive, whatever they look like.
+    pub(crate) variables: Vec<String>,
+    mask: Option<Mask>,
     numbers: Numbers,
 }
 
@@ -44,18 +46,17 @@ impl PlanSecrets {
     }
 
     pub(crate) fn scan<'de, D: Deserializer<'de>>(json: D, each: Each<'_>) -> Result<Self, D::Error> {
-        let mut scan = Scan { marked: Marked::default(), each };
+        let mut scan = Scan { marked: Marked::default(), variables: Vec::new(), each };
         json.deserialize_map(&mut scan)?;
         let mut texts = scan.marked.with_predecessors();
         // A masked secret is already hidden everywhere.
         texts.retain(|text| !placeholder::is_mask(text) && !text.trim_matches('*').is_empty());
-        Ok(Self { finder: Finder::new(&texts), texts, numbers: Numbers::default() })
+        Ok(Self { mask: Mask::of(&texts), texts, variables: scan.variables, numbers: Numbers::default() })
     }
 
     /// Calls `read` with what masks the credentials.
     pub(crate) fn with<T>(&self, read: impl FnOnce(Secrets<'_>) -> T) -> T {
-        let find = |text: &str| self.finder.matches(text);
-        read(if self.finder.is_empty() { Secrets::default() } else { Secrets::new(&find, &self.numbers) })
+        read(Secrets::new(self.mask.as_ref(), &self.numbers))
     }
 
     /// Replaces each credential in these texts with a placeholder.
@@ -72,7 +73,7 @@ impl PlanSecrets {
     /// Masks the credentials in the values of a `change` object. Different credentials get different masks.
     pub fn mask(&self, change: &mut Json) {
         let Json::Object(members) = change else { return };
-        let is_value = |key: &str| !self.finder.is_empty() && !matches!(key, "actions" | "replace_paths");
+        let is_value = |key: &str| self.mask.is_some() && !matches!(key, "actions" | "replace_paths");
         for (_, value) in members.iter_mut().filter(|(key, _)| is_value(key)) {
             self.with(|secrets| secrets.hide_in(value));
         }
@@ -81,6 +82,7 @@ impl PlanSecrets {
 
 struct Scan<'e> {
     marked: Marked,
+    variables: Vec<String>,
     each: Each<'e>,
 }
 
@@ -154,11 +156,11 @@ impl<'de> Visitor<'de> for &mut Scan<'_> {
             }
         }
         for (name, variable) in declared.as_object().into_iter().flatten() {
-            self.marked.add(
-                Name::of(name),
-                values.member(name).member("value"),
-                variable.member("sensitive"),
-            );
+            if variable.member("sensitive").is_true() {
+                let value = values.member(name).member("value");
+                self.marked.add(Name::of(name), value, &Json::Bool(true));
+                mask::leaves(&value.to_plain(), &mut self.variables);
+            }
         }
         Ok(())
     }

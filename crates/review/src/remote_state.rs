@@ -13,6 +13,8 @@ pub struct RemoteState {
     pub workspace: Option<(Option<String>, String)>,
     /// The file, if the state is in the `local` backend. It may be relative to the root module.
     pub file: Option<PathBuf>,
+    /// The arguments `backend`, `config` and `workspace`, unless it names a workspace.
+    pub location: Option<serde_json::Value>,
     /// The outputs, including sensitive ones.
     pub outputs: Json,
 }
@@ -20,6 +22,17 @@ pub struct RemoteState {
 impl RemoteState {
     /// The types of these data sources.
     pub const TYPES: [&str; 2] = ["terraform_remote_state", "tfe_outputs"];
+
+    /// Those that a plan has read. `None` if the JSON is no plan.
+    #[must_use]
+    pub fn all_in(plan: &[u8]) -> Option<Vec<Self>> {
+        // Most plans have none, and are not worth parsing.
+        let mentions = |kind: &&str| memchr::memmem::find(plan, kind.as_bytes()).is_some();
+        if plan.starts_with(b"{") && !Self::TYPES.iter().any(mentions) {
+            return Some(Vec::new());
+        }
+        Some(crate::Summary::of(plan).ok()?.remote_states)
+    }
 
     /// The address without the instance keys of its modules and its own.
     pub fn without_keys(address: &str) -> String {
@@ -62,7 +75,15 @@ impl RemoteState {
             }
             Some(_) => None,
         };
-        Self { address: address.to_owned(), workspace, file, outputs: values.member("outputs").clone() }
+        let arguments = ["backend", "config", "workspace"].map(|name| (name, values.member(name).to_plain()));
+        let location = workspace.is_none().then(|| arguments.into_iter().collect());
+        Self {
+            address: address.to_owned(),
+            workspace,
+            file,
+            location,
+            outputs: values.member("outputs").clone(),
+        }
     }
 }
 

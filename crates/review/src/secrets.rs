@@ -6,35 +6,39 @@ use std::ops::Range;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use mask::Mask;
 use text::word;
 
 use crate::masked::{BOUNDARY, MASKED_NUMBER, STARS};
 use crate::{Json, document};
 
-/// Returns the ranges of a text that hold secrets. They may overlap.
-pub type Find<'f> = &'f dyn Fn(&str) -> Vec<Range<usize>>;
-
 /// Replaces secrets with masks, as a [`MaskedPlan`](crate::MaskedPlan) has them. Equal secrets get equal masks.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Secrets<'s>(Option<(Find<'s>, &'s Numbers)>);
+pub(crate) struct Secrets<'s>(Option<(&'s Mask, &'s Numbers)>);
 
 /// Numbers the distinct secrets of a plan or a state.
 #[derive(Debug, Default)]
 pub(crate) struct Numbers(RefCell<HashMap<String, usize>>);
 
 impl<'s> Secrets<'s> {
-    pub(crate) const fn new(find: Find<'s>, numbers: &'s Numbers) -> Self {
-        Self(Some((find, numbers)))
+    pub(crate) fn new(mask: Option<&'s Mask>, numbers: &'s Numbers) -> Self {
+        Self(mask.map(|mask| (mask, numbers)))
     }
 
     /// Masks each secret in a string or a number, also inside base64. `None` if it has none.
     pub(crate) fn hidden(&self, text: &str) -> Option<String> {
-        let (find, _) = self.0?;
+        let (mask, _) = self.0?;
+        let found = mask.find_in_value(text);
+        // The earlier masks of a plan interrupt its base64.
+        if found.is_empty() && !text.contains(STARS) {
+            return None;
+        }
+        // A secret keeps its mask wherever it moves in the decoded text.
         let decoded = document::decoded_bytes(text).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-        match decoded.and_then(|plain| self.replaced(&plain, find(&plain))) {
+        match decoded.and_then(|plain| self.replaced(&plain, mask.find_in_value(&plain))) {
             Some(plain) if document::decoded(text).is_some() => Some(BASE64_STANDARD.encode(plain)),
             Some(_) => Some(self.mask(text)),
-            None => self.replaced(text, find(text)),
+            None => self.replaced(text, found),
         }
     }
 
@@ -45,7 +49,7 @@ impl<'s> Secrets<'s> {
     /// A name is never masked, but the key of a map can be a generated secret.
     pub(crate) fn hide_key(&self, key: &str) -> String {
         let finding = self.0.filter(|_| !word::is_attribute_name(key.as_bytes()));
-        let mut ranges = finding.map(|(find, _)| find(key)).unwrap_or_default();
+        let mut ranges = finding.map(|(mask, _)| mask.find_in_value(key)).unwrap_or_default();
         ranges.retain(|range| !word::is_ordinary(&key.as_bytes()[range.clone()]));
         self.replaced(key, ranges).unwrap_or_else(|| key.to_owned())
     }
@@ -81,22 +85,16 @@ impl<'s> Secrets<'s> {
         })
     }
 
-    fn replaced(&self, text: &str, mut matches: Vec<Range<usize>>) -> Option<String> {
-        matches.sort_unstable_by_key(|range| range.start);
-        // Overlapping and adjacent secrets get one mask, and leave no fragment.
-        let mut merged: Vec<Range<usize>> = Vec::new();
-        for Range { start, end } in matches {
-            let (start, end) = (text.floor_char_boundary(start), text.ceil_char_boundary(end));
-            match merged.last_mut().filter(|last| last.end >= start) {
-                Some(last) => last.end = last.end.max(end),
-                None => merged.push(start..end),
-            }
-        }
-        let (mut shown, mut end) = (String::new(), None);
-        for range in merged {
-            shown += &text[end.replace(range.end).unwrap_or(0)..range.start];
+    /// `matches` are in order, and do not touch.
+    fn replaced(&self, text: &str, matches: Vec<Range<usize>>) -> Option<String> {
+        let mut shown = String::new();
+        let mut end = None;
+        for range in matches {
+            let done = end.unwrap_or(0);
+            let start = text.floor_char_boundary(range.start).max(done);
+            shown += &text[done..start];
             shown.extend(shown.ends_with('*').then_some(BOUNDARY));
-            shown += &self.mask(&text[range]);
+            shown += &self.mask(&text[start..*end.insert(text.ceil_char_boundary(range.end))]);
         }
         Some(shown + &text[end?..])
     }

@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
+use mask::Mask;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use crate::credential::Name;
-use crate::finder::Finder;
 use crate::marked::{Marked, name_of_resource};
 use crate::placeholder::Placeholders;
 use crate::plan_marks::Paths;
-use crate::secrets::{Find, Numbers, Secrets};
+use crate::secrets::{Numbers, Secrets};
 use crate::state_marks::{has_unmarked_secret, mark_names, mark_path, stores_schema_marks, without_types};
-use crate::tree::{Node, plain};
+use crate::tree::Node;
 use crate::{Json, Line, LineKind, PlanMarks, Seen, ValueChange, compare, complete_marks, layout};
 
 /// The paths under which changes of an instance's status and provider are listed.
@@ -227,11 +227,11 @@ impl<'s> State<'s> {
         }
     }
 
-    /// The instance with this address. `find` finds the workspace's own secrets.
+    /// The instance with this address. `secrets` are those of its workspace.
     ///
     /// # Errors
     /// If there is none, or it [lacks marks](Self::lacks_marks).
-    pub fn resource(&self, address: &str, find: Find<'_>) -> Result<Attributes, NotShown> {
+    pub fn resource(&self, address: &str, secrets: &BTreeSet<String>) -> Result<Attributes, NotShown> {
         let deposed = format!("{address} (deposed ");
         let is_deposed = |(other, _): &(&String, _)| other.starts_with(&deposed);
         let instance =
@@ -240,14 +240,14 @@ impl<'s> State<'s> {
         if instance.lacks_marks() || self.has_unknown_credentials() {
             return Err(NotShown::Unmarked);
         }
-        let (object, credentials) = (instance.object(), Finder::new(&self.credentials()));
+        let object = instance.object();
+        let mask = Mask::of(secrets.iter().chain(&self.credentials()));
         let [status, provider] = object.metadata.clone();
         // Compared with itself, each attribute is unchanged and redacted.
-        let members =
-            match tree(object.clone(), object, &|text| [find(text), credentials.matches(text)].concat()) {
-                Node::Object(_, members) => members,
-                _ => Vec::new(),
-            };
+        let members = match tree(object.clone(), object, mask.as_ref()) {
+            Node::Object(_, members) => members,
+            _ => Vec::new(),
+        };
         let set = members.into_iter().filter_map(|(name, node)| match node {
             Node::Same(value) if value != Json::Null => Some((name, value)),
             _ => None,
@@ -258,20 +258,21 @@ impl<'s> State<'s> {
             .into_iter()
             .flat_map(|edit| edit.lines);
         let lines = lines.map(|line| Line { kind: LineKind::Unchanged, ..line }).collect();
-        let mut values = plain(&values);
+        let mut values = values.to_plain();
         placeholders.value(&mut values);
         Ok(Attributes { status, provider, values, lines })
     }
 
-    /// What differs from an earlier state: each address with `added`, `removed` or `changed`, and the values. `find` finds the
-    /// workspace's own secrets.
+    /// What differs from an earlier state: each address with `added`, `removed` or `changed`, and the values. `secrets` are those
+    /// of both versions.
     #[must_use]
     pub fn changes_since(
         &self,
         earlier: &Self,
-        find: Find<'_>,
+        secrets: &BTreeSet<String>,
     ) -> Vec<(String, &'static str, Vec<ValueChange>)> {
-        let credentials = Finder::new(&(&earlier.credentials() | &self.credentials()));
+        let mask = Mask::of(secrets.iter().chain(&earlier.credentials()).chain(&self.credentials()));
+        let known = Mask::of(secrets);
         let (before, after) = (earlier.objects(), self.objects());
         let hides_all = earlier.has_unknown_credentials() || self.has_unknown_credentials();
         let mut changes = Vec::new();
@@ -291,12 +292,13 @@ impl<'s> State<'s> {
             }
             let values = [
                 metadata_changes(&old, &new),
-                tree(old, new, &|text| [find(text), credentials.matches(text)].concat())
-                    .values(&mut Placeholders::default()),
+                tree(old, new, mask.as_ref()).values(&mut Placeholders::default()),
             ]
             .concat();
             if action != "changed" || !values.is_empty() {
-                changes.push((address.clone(), action, values));
+                let address =
+                    known.iter().fold(address.clone(), |address, mask| mask.masked_address(address));
+                changes.push((address, action, values));
             }
         }
         changes
@@ -353,7 +355,7 @@ fn metadata_changes(old: &Object, new: &Object) -> Vec<ValueChange> {
 }
 
 /// Compares both sides as a change in a plan.
-fn tree(old: Object, new: Object, find: Find<'_>) -> Node {
+fn tree(old: Object, new: Object, mask: Option<&Mask>) -> Node {
     let sides = [
         ("before", old.value),
         ("before_sensitive", old.marks),
@@ -362,5 +364,5 @@ fn tree(old: Object, new: Object, find: Find<'_>) -> Node {
     ];
     let mut change = Json::Object(sides.map(|(name, side)| (name.to_owned(), side)).into());
     complete_marks(&mut change, &old.kind.max(new.kind));
-    compare::change(&change, None, Secrets::new(find, &Numbers::default()))
+    compare::change(&change, None, Secrets::new(mask, &Numbers::default()))
 }

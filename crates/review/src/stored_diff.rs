@@ -3,7 +3,7 @@
 use crate::PlanDiff;
 
 /// Increase it whenever a plan gets another diff, so that readers ignore the stored ones.
-pub const FORMAT: u32 = 4;
+pub const FORMAT: u32 = 5;
 
 /// The diff of a larger plan would delay its run, so it is computed on request.
 pub const MAX_PLAN_BYTES: usize = 4 << 20;

@@ -1,7 +1,5 @@
 //! The differences between two values, as a tree without secrets.
 
-use serde_json::Value;
-
 use crate::notation::path_text;
 use crate::pairing::Move;
 use crate::placeholder::Placeholders;
@@ -117,21 +115,6 @@ fn seen(value: Option<&Json>) -> Seen {
         None => Seen::Unset,
         Some(Json::Opaque(placeholder)) if placeholder == UNKNOWN => Seen::Unknown,
         Some(Json::Opaque(_)) => Seen::Sensitive,
-        Some(value) => Seen::Known(plain(value)),
-    }
-}
-
-pub(crate) fn plain(value: &Json) -> Value {
-    match value {
-        Json::Null => Value::Null,
-        Json::Bool(value) => (*value).into(),
-        // A number that would be rounded is passed as a string.
-        Json::Number(digits) => serde_json::from_str::<Value>(digits)
-            .ok()
-            .filter(|number| serde_json::to_string(number).is_ok_and(|text| text == *digits))
-            .unwrap_or_else(|| digits.as_str().into()),
-        Json::Text(text) | Json::Opaque(text) => text.as_str().into(),
-        Json::List(items) => items.iter().map(plain).collect(),
-        Json::Object(members) => members.iter().map(|(key, member)| (key.clone(), plain(member))).collect(),
+        Some(value) => Seen::Known(value.to_plain()),
     }
 }

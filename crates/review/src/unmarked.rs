@@ -7,27 +7,36 @@ use serde::Deserialize;
 use crate::credential::{Name, is_credential};
 use crate::marked::Marked;
 use crate::masked::STARS;
-use crate::{Json, Summary};
+use crate::{Json, RemoteState};
 
 /// What surrounds a value in a message, or divides a URL.
 const DELIMITERS: [char; 14] = ['"', '\'', '`', ',', ';', ':', '=', '@', '/', '\\', '(', ')', '[', ']'];
 
-/// The credentials among a plan's variables, and the outputs that it has read from other states. Terraform drops the marks of
-/// those outputs, and Terragrunt passes outputs and decrypted files as plain variables.
+/// A plan's sensitive variables, and what looks like a credential among its other variables and the outputs that it has read.
+/// Terragrunt passes decrypted files as plain variables, and only a state that Signalbox knows can say which of its outputs are sensitive.
 #[must_use]
 pub fn unmarked_credentials(plan: &[u8]) -> Vec<String> {
     #[derive(Default, Deserialize)]
+    #[serde(default)]
     struct Inputs {
         variables: BTreeMap<String, Json>,
+        #[serde(rename = "configuration", alias = "root_module")]
+        inner: Option<Box<Inputs>>,
     }
+    let Inputs { variables, inner } = serde_json::from_slice(plan).unwrap_or_default();
+    let declared = inner.and_then(|configuration| configuration.inner).unwrap_or_default().variables;
     let mut marked = Marked::default();
-    for (name, variable) in serde_json::from_slice::<Inputs>(plan).unwrap_or_default().variables {
+    let mut sensitive = Vec::new();
+    for (name, variable) in variables {
         marked.add(Name::of(&name), variable.member("value"), &Json::Bool(true));
+        if declared.get(&name).is_some_and(|declaration| declaration.member("sensitive").is_true()) {
+            mask::leaves(&variable.member("value").to_plain(), &mut sensitive);
+        }
     }
-    for state in Summary::of(plan).map(|summary| summary.remote_states).unwrap_or_default() {
+    for state in RemoteState::all_in(plan).unwrap_or_default() {
         marked.add(Name::Other, &state.outputs, &Json::Bool(true));
     }
-    Vec::from_iter(marked.credentials)
+    marked.credentials.into_iter().chain(sensitive).collect()
 }
 
 /// Masks each word that looks generated. An error can quote a value of a state that Signalbox cannot read.

@@ -8,7 +8,7 @@ use std::process::ExitCode;
 
 use lifecycle::StageError;
 
-use crate::mask::{is_public_variable, is_short_setting};
+use crate::public_variables::{is_public_variable, is_short_setting};
 use crate::run_files::{open_required, read_json, write_private};
 
 /// The hidden subcommand that follows each hook: `read-exports FILE COLLECTED [PROTECTED]…`.

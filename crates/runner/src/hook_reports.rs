@@ -12,11 +12,11 @@ use hook_report::Checkout;
 use lifecycle::StageError;
 use source_fetch::FetchReport;
 
-use crate::mask::Mask;
 use crate::run_dir::RunDir;
 use crate::run_files::{create_directory, read_json};
 use crate::steps;
 use crate::workdir::Workdir;
+use mask::Mask;
 
 const VARIABLE: &str = "SIGNALBOX_REPORT";
 const FILE: &str = "report";

@@ -45,6 +45,9 @@ pub struct JobSpec {
     /// What an agent on the daemon's machine must hide from the run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub daemon_paths: Vec<DaemonPath>,
+    /// The data directories of all agents. Those on the same machine are hidden from the run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub agent_dirs: Vec<PathBuf>,
     /// The stage to execute.
     pub work: Work,
 }

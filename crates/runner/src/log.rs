@@ -6,10 +6,10 @@ use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::sync::Arc;
 
-use crate::mask::Mask;
 use crate::printed_state::PrintedStates;
 use crate::results_start::ResultsStart;
 use crate::secrets::Secrets;
+use mask::Mask;
 
 /// The stored bytes of a finished log.
 pub trait StoredLog: Debug + Send + Sync {

@@ -1,6 +1,6 @@
-//! Finds where a growing log starts to show a stage's results: the diff of a plan, or the outputs of an apply.
+//! Finds where a growing log starts to show a stage's results: the diff of a plan, the outputs of an apply, or its errors.
 //!
-//! They can hold copies of credentials that are known only once the stage has ended. The engine prints them last.
+//! They can hold copies of secrets that are known only once the stage has ended. The engine prints them last.
 
 use std::fs::File;
 use std::io;
@@ -8,7 +8,11 @@ use std::os::unix::fs::FileExt as _;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// What precedes the first value.
-const HEADINGS: [&str; 5] = [
+const HEADINGS: [&str; 8] = [
+    "No changes.",
+    "Planning failed.",
+    // The red frame of an error.
+    "\x1b[31m╷",
     "Objects have changed outside of ",
     " will perform the following actions:",
     " planned the following actions, but then encountered a problem:",

@@ -97,7 +97,8 @@ pub fn read_sealed<T: DeserializeOwned>(cipher: &impl Cipher, path: &Path) -> Re
     parsed(path, &cipher.unseal(bytes, path)?).map(Some)
 }
 
-pub(crate) fn read_bytes(path: &Path) -> Result<Option<Vec<u8>>, StageError> {
+/// Reads a regular file. `None` if there is none.
+pub fn read_bytes(path: &Path) -> Result<Option<Vec<u8>>, StageError> {
     let Some(mut file) = open_optional(path)? else { return Ok(None) };
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes).map_err(|error| StageError::file("read", path, &error))?;

@@ -1,4 +1,4 @@
-//! Secrets that are not in a run's settings, because its machine, hooks or dependencies provide them.
+//! Secrets that are not in a run's settings, because its machine, its code or other workspaces provide them.
 //!
 //! They are files in the run's `secrets` directory, so that they stay masked after a restart.
 
@@ -6,12 +6,16 @@ use std::collections::{BTreeSet, HashSet};
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 use lifecycle::StageError;
+use lifecycle::id::WorkspaceId;
+use serde_json::Value;
 
 use crate::exports;
+use crate::plan_inputs::PlanInputs;
 use crate::run_dir::RunDir;
-use crate::run_files::{read_json, write_private};
+use crate::run_files::{create_directory, read_json, write_private};
 
 /// A JSON list of secrets.
 const TEXTS: &str = "texts.json";
@@ -19,6 +23,12 @@ const TEXTS: &str = "texts.json";
 pub(crate) const FROM_AGENT: &str = "agent.json";
 /// A JSON list of files on this machine, whose content is secret and may be replaced.
 const TOKEN_FILES: &str = "token-files.json";
+/// The start of the names of files with [`PlanInputs`].
+const INPUTS: &str = "inputs-";
+/// The [`PlanInputs`] of an agent's plan, without their secrets.
+pub(crate) const INPUTS_FROM_AGENT: &str = "inputs-agent.json";
+/// The start of the names of JSON lists, each with the secrets in the outputs of another workspace.
+const OUTPUTS: &str = "outputs-";
 const MAX_TOKEN_BYTES: u64 = 64 << 10;
 
 /// Returns the path to hide so that `file` stays hidden after rotation. Kubernetes updates a volume by pointing
@@ -54,6 +64,37 @@ pub(crate) fn add(
     write_private(&path, &[list(&path), token_files].concat())
 }
 
+/// The file to which a step writes its [`PlanInputs`].
+pub(crate) fn prepare_inputs(run_dir: &RunDir, round: usize) -> Result<PathBuf, StageError> {
+    create_directory(&run_dir.secrets())?;
+    Ok(run_dir.secrets().join(format!("{INPUTS}{round}.json")))
+}
+
+/// The arguments of the `terraform_remote_state` blocks in the run's root module, as far as they are known without a plan.
+pub fn states_read(run_dir: &RunDir) -> Vec<Value> {
+    let entries = fs::read_dir(run_dir.secrets()).into_iter().flatten().flatten();
+    let files = entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(INPUTS));
+    files.flat_map(|entry| inputs(&entry.path()).states).collect()
+}
+
+/// Records the secrets in the outputs of a workspace that the run reads, and keeps those that it has read before.
+pub fn add_outputs(run_dir: &RunDir, of: WorkspaceId, texts: Vec<String>) -> Result<(), StageError> {
+    // A root module reads its states concurrently, and may read one several times.
+    static WRITING: Mutex<()> = Mutex::new(());
+    let _writing = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
+    let path = outputs_path(run_dir, of);
+    write_private(&path, &BTreeSet::from_iter(list(&path).into_iter().chain(texts)))
+}
+
+/// Whether [`add_outputs`] has been called for this workspace.
+pub fn has_outputs(run_dir: &RunDir, of: WorkspaceId) -> bool {
+    outputs_path(run_dir, of).exists()
+}
+
+fn outputs_path(run_dir: &RunDir, of: WorkspaceId) -> PathBuf {
+    run_dir.secrets().join(format!("{OUTPUTS}{of}.json"))
+}
+
 /// Reads all of the run's recorded secrets.
 pub fn read_all(run_dir: &RunDir) -> Vec<String> {
     Reader::default().read_new(run_dir)
@@ -76,6 +117,8 @@ impl Reader {
                 }
                 _ if !self.is_new(&path) => {}
                 Some(TEXTS | FROM_AGENT) => texts.extend(list(&path)),
+                Some(name) if name.starts_with(OUTPUTS) => texts.extend(list(&path)),
+                Some(name) if name.starts_with(INPUTS) => texts.extend(inputs(&path).secrets),
                 _ => texts.extend(exports::values(&path)),
             }
         }
@@ -89,6 +132,10 @@ impl Reader {
 }
 
 fn list(path: &Path) -> Vec<String> {
+    read_json(path).ok().flatten().unwrap_or_default()
+}
+
+fn inputs(path: &Path) -> PlanInputs {
     read_json(path).ok().flatten().unwrap_or_default()
 }
 

@@ -8,11 +8,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use lifecycle::RunVariable;
 use source_fetch::FetchReport;
 
-use crate::mask::Mask;
 use crate::run_dir::RunDir;
 use crate::run_files::read_json;
 use crate::secret_files;
 use crate::variables::secret_texts;
+use mask::Mask;
 
 /// The secrets of one run.
 pub struct Secrets {
@@ -62,6 +62,11 @@ impl Secrets {
             known.masked = known.texts.len();
         }
         known.mask.clone()
+    }
+
+    /// All current and previous secrets.
+    pub fn texts(&self) -> Vec<String> {
+        self.current().texts.clone()
     }
 
     /// Whether the run has had no secret so far.

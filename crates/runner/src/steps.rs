@@ -20,6 +20,8 @@ pub const CHECK_ENCRYPTION: &str = "check-state-encryption";
 pub const CHECK_KEY_VARIABLES: &str = "check-key-variables";
 /// Refuses a state in a temporary directory.
 pub const CHECK_STATE_PATH: &str = "check-state-path";
+/// Finds the values of sensitive variables, and the states that the plan will read.
+pub const READ_INPUTS: &str = "read-inputs";
 /// Removes the providers of an upgrade from the run's lock file.
 pub const UNLOCK_PROVIDERS: &str = "unlock-providers";
 /// Records which versions an upgrade has installed.

@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use runner::{exports, replacements, state_edit, state_encryption, state_path, steps, terragrunt};
+use runner::{
+    exports, plan_inputs, replacements, state_edit, state_encryption, state_path, steps, terragrunt,
+};
 
 /// The entry point of a helper process that takes one path argument.
 type Helper = fn(&Path) -> ExitCode;
@@ -21,6 +23,7 @@ pub(crate) fn run() -> Option<ExitCode> {
         steps::CHECK_ENCRYPTION => Some(state_encryption::run_check(arguments)),
         steps::CHECK_KEY_VARIABLES => Some(state_encryption::run_key_check()),
         steps::CHECK_STATE_PATH => Some(state_path::run_check(arguments)),
+        steps::READ_INPUTS => Some(plan_inputs::run_read(arguments)),
         replacements::CHECK => Some(replacements::run_check(arguments)),
         state_edit::HELPER => Some(state_edit::run_helper(arguments)),
         terragrunt::WRAPPER => Some(terragrunt::run_wrapper(arguments)),

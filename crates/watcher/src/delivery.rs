@@ -160,6 +160,10 @@ impl Reporter {
         if let Some(choices) = self.comments.choices_of_values(of.repository, record) {
             digest = Digest::of_json(&(digest, choices));
         }
+        // A release that shows or masks plans differently corrects the comments of open pull requests.
+        if record.closed.is_none() {
+            digest = Digest::of_json(&(digest, review::stored_diff::FORMAT));
+        }
         if self.lacks_statuses(record) { Digest::of(digest.as_bytes()) } else { digest }
     }
 

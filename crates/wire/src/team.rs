@@ -133,7 +133,7 @@ pub struct TeamAccessAttributes {
     pub runs: Text,
     /// `none`, `read` or `write`.
     pub variables: Text,
-    /// `none`, `read-outputs`, `read` or `write`.
+    /// `none`, `masked`, `read-outputs`, `read` or `write`.
     pub state_versions: Text,
     /// `none` or `read`. Grants access to the full plan, from which Sentinel mocks are generated.
     pub sentinel_mocks: Text,
@@ -171,7 +171,7 @@ pub struct TeamAccessSettings {
     /// `none`, `read` or `write`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variables: Option<String>,
-    /// `none`, `read-outputs`, `read` or `write`.
+    /// `none`, `masked`, `read-outputs`, `read` or `write`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state_versions: Option<String>,
     /// `none` or `read`.
@@ -237,7 +237,7 @@ pub struct ProjectWorkspaceAccess {
     /// `none`, `read` or `write`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variables: Option<Text>,
-    /// `none`, `read-outputs`, `read` or `write`.
+    /// `none`, `masked`, `read-outputs`, `read` or `write`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state_versions: Option<Text>,
     /// `none` or `read`.

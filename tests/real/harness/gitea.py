@@ -50,6 +50,7 @@ class Gitea:
         gitea = (TOOLS / "gitea/bin/gitea", "--config", directory / "app.ini")
         env = {"PATH": os.environ["PATH"], "USER": os.environ["USER"], "HOME": str(directory)}
         execute(*gitea, "migrate", env=env)
+        self._database = directory / "data/gitea.db"
         self._command, self._env, self._log = gitea, env, directory / "log"
         for user in ("maintainer", "signalbox", "outsider"):
             self.add_user(user)
@@ -87,6 +88,10 @@ class Gitea:
         request = urllib.request.Request(f"{self.url}/api/v1/{path}", data, headers, method=method)
         with urllib.request.urlopen(request, timeout=TIMEOUT_SECONDS) as response:
             return json.loads(response.read() or "null")
+
+    def sqlite(self, statement: str) -> None:
+        """Changes a setting that the API lacks."""
+        execute(TOOLS / "sqlite/bin/sqlite3", "-cmd", ".timeout 10000", self._database, statement)
 
     def clone_url(self, repository, user):
         return f"{self.url.replace('//', f'//{user}:{PASSWORD}@')}/{repository}.git"

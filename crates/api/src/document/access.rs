@@ -22,8 +22,10 @@ const RUNS: Scale<W, 3> = [
 ];
 const VARIABLES: Scale<W, 3> =
     [("none", W::NONE), ("read", W::READ_VARIABLES), ("write", W::READ_VARIABLES.union(W::WRITE_VARIABLES))];
-const STATES: Scale<W, 4> = [
+/// HCP Terraform lacks `masked`.
+const STATES: Scale<W, 5> = [
     ("none", W::NONE),
+    ("masked", W::VIEW_STATE),
     ("read-outputs", W::READ_OUTPUTS),
     ("read", W::READ_OUTPUTS.union(W::READ_STATE)),
     ("write", W::READ_OUTPUTS.union(W::READ_STATE).union(W::WRITE_STATE)),

@@ -122,7 +122,8 @@ impl Follower {
         let Some(file) = &self.file else { return Ok(0) };
         let length = log::length(Some(file), over).await?;
         while self.offset < length {
-            let bytes = log::read(file, self.offset, log::MAX_LIMIT).await?;
+            // What follows `length` is held back.
+            let bytes = log::read(file, self.offset, log::MAX_LIMIT.min(length - self.offset)).await?;
             if bytes.is_empty() {
                 return Err(StreamAborted);
             }

@@ -75,7 +75,8 @@ async fn attributes(on: &OnWorkspace, address: &str) -> Result<std::result::Resu
     let Some(version) = api.store().current_state(on.workspace.id).await? else {
         return Ok(Err(NotShown::Absent.to_string()));
     };
-    let (mask, address) = (api.engine().mask_of(&on.workspace).await?, address.to_owned());
+    let secrets = api.engine().state_secrets(&on.workspace, &[]).await?.texts;
+    let address = address.to_owned();
     let share = api.budget().take(2 * version.size).await?;
     let bytes = api.store().blobs().read(on.reader.content(&version)?).await?;
     let plans = latest_plans(on, version.run.as_slice()).await?;
@@ -89,8 +90,7 @@ async fn attributes(on: &OnWorkspace, address: &str) -> Result<std::result::Resu
             plans.iter().for_each(|plan| drop(marks.add(BufReader::new(plan.reader()))));
             state.add_marks(&marks);
         }
-        let find = |text: &str| mask.as_ref().map(|mask| mask.find_in_value(text)).unwrap_or_default();
-        state.resource(&address, &find).map_err(|why| why.to_string())
+        state.resource(&address, &secrets).map_err(|why| why.to_string())
     })
     .await)
 }

@@ -1,12 +1,11 @@
 //! Compares two state versions, masked as a resource's page is.
 
+use std::collections::BTreeSet;
 use std::io::BufReader;
-use std::sync::Arc;
 
 use lifecycle::id::StateVersionId;
 use review::state::{METADATA, State};
 use review::{PlanMarks, Seen};
-use runner::Mask;
 use store::StateVersion;
 use wire::{StateChange, StateComparison};
 
@@ -54,8 +53,8 @@ pub(super) async fn show(on: OnWorkspace, request: AuthorizedRequest) -> Result<
         .ok_or_else(|| ApiError::bad_parameter("to", "name a state version"))?;
     let versions = Vec::from_iter(from.iter().chain([&to]));
     let share = api.budget().take(2 * versions.iter().map(|version| version.size).sum::<u64>()).await?;
-    let former = Box::pin(api.engine().former_secrets(&on.workspace, &versions)).await?;
-    let masks = Vec::from_iter(api.engine().mask_of(&on.workspace).await?.into_iter().chain(former.mask));
+    let engine::StateSecrets { texts, are_all } =
+        Box::pin(api.engine().state_secrets(&on.workspace, &versions)).await?;
     let plans = latest_plans(&on, &Vec::from_iter(versions.iter().filter_map(|version| version.run))).await?;
     let before = match &from {
         Some(version) => Some(api.store().blobs().read(on.reader.content(version)?).await?),
@@ -67,10 +66,10 @@ pub(super) async fn show(on: OnWorkspace, request: AuthorizedRequest) -> Result<
         let mut marks = PlanMarks::default();
         // Without the marks of an unreadable plan, the values stay hidden.
         plans.iter().for_each(|plan| drop(marks.add(BufReader::new(plan.reader()))));
-        compare(before.as_deref(), &after, &marks, &masks, unknown)
+        compare(before.as_deref(), &after, &marks, &texts, unknown)
     });
     let mut compared = compared.await.map_err(ApiError::conflict)?;
-    if !former.are_all && unknown == Unknown::Hidden {
+    if !are_all && unknown == Unknown::Hidden {
         hide_all(&mut compared);
     }
     Ok(Plain(compared))
@@ -81,7 +80,7 @@ fn compare(
     before: Option<&[u8]>,
     after: &[u8],
     marks: &PlanMarks,
-    masks: &[Arc<Mask>],
+    secrets: &BTreeSet<String>,
     unknown: Unknown,
 ) -> std::result::Result<StateComparison, String> {
     let unreadable =
@@ -94,14 +93,13 @@ fn compare(
             state.show_unmarked();
         }
     }
-    let find = |text: &str| masks.iter().flat_map(|mask| mask.find_in_value(text)).collect();
     let change = |(address, action, values): (String, &str, _)| StateChange {
-        address: masks.iter().fold(address, |address, mask| mask.masked_address(address)),
+        address,
         action: action.to_owned(),
         values,
     };
     Ok(StateComparison {
-        changes: after.changes_since(&before, &find).into_iter().map(change).collect(),
+        changes: after.changes_since(&before, secrets).into_iter().map(change).collect(),
         hides_all_values: false,
         hides_unmarked_resources: before.lacks_marks() || after.lacks_marks(),
     })
@@ -129,7 +127,7 @@ mod tests {
     }
 
     fn compare(before: Option<&[u8]>, after: &[u8]) -> Result<Vec<StateChange>, String> {
-        Ok(super::compare(before, after, &PlanMarks::default(), &[], Unknown::Hidden)?.changes)
+        Ok(super::compare(before, after, &PlanMarks::default(), &BTreeSet::new(), Unknown::Hidden)?.changes)
     }
 
     #[test]
@@ -185,7 +183,7 @@ mod tests {
         let mut marks = PlanMarks::default();
         marks.add(json!({ "resource_changes": [change] }).to_string().as_bytes()).unwrap();
         let shown = |marks, unknown| {
-            let found = super::compare(None, old.as_bytes(), marks, &[], unknown).unwrap();
+            let found = super::compare(None, old.as_bytes(), marks, &BTreeSet::new(), unknown).unwrap();
             let text = serde_json::to_string(&found.changes).unwrap();
             [text.contains("hidden"), text.contains("visible"), found.hides_unmarked_resources]
         };

@@ -299,6 +299,7 @@ async fn output(on: OnOutput, _: AuthorizedRequest) -> Result<One<StateOutputAtt
             .engine()
             .workspace_for(on.reader.user.principal(), on.workspace.id, Action::ReadOutputs)
             .await?;
+        on.reader.share_secrets_of(on.workspace.id, on.version.as_ref()).await?;
     }
     Ok(state_version::single_output(on.id.state_version, output).into())
 }
@@ -312,9 +313,11 @@ async fn change_backing(on: OnStateVersion, change: BackingChange) -> Result<Acc
 async fn download_json(on: OnStateVersion, request: AuthorizedRequest) -> Result<Download<TerraformJson>> {
     let missing = || ApiError::not_found(format_args!("JSON of {}", on.version.id.described()));
     on.reader.content(&on.version)?;
+    on.reader.share_secrets_of(on.version.workspace, Some(&on.version)).await?;
     Download::blob(&on.reader.api, &request.headers, on.version.json.ok_or_else(missing)?).await
 }
 
 async fn download(on: OnStateVersion, request: AuthorizedRequest) -> Result<Download<TerraformJson>> {
+    on.reader.share_secrets_of(on.version.workspace, Some(&on.version)).await?;
     Download::blob(&on.reader.api, &request.headers, on.reader.content(&on.version)?).await
 }

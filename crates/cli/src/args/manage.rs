@@ -225,7 +225,7 @@ pub(crate) enum TeamAccessCommand {
         workspace: WorkspaceArg,
         /// Name of the team
         team: String,
-        /// The access level
+        /// The access level; `read` shows the state with its secrets masked, and the others can download it
         #[arg(value_parser = client::ACCESS_LEVELS)]
         level: String,
     },

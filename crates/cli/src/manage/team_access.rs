@@ -62,5 +62,5 @@ pub(crate) fn table(grants: &[AccessGrant], output: Output) -> String {
 }
 
 fn shape(team: &str, access: &TeamAccess) -> Value {
-    json!({ "id": access.id, "team": team, "access": access.access })
+    json!({ "id": access.id, "team": team, "access": client::access_level(access) })
 }

@@ -33,7 +33,7 @@ pub(crate) async fn keep(
     let mut checks = blocking(describe).await;
     let mut reports = Vec::from_iter(checks.iter_mut().map(|check| std::mem::take(&mut check.report)));
     if reports.iter().any(|report| *report != checks::Report::default()) {
-        reports = super::masked(context, run, stage, reports).await?;
+        reports = super::masked(context, run, reports).await?;
     }
     let tidy = move || {
         checks.iter_mut().zip(reports).for_each(|(check, report)| check.report = report.tidied());

@@ -10,14 +10,14 @@ use std::collections::HashMap;
 
 use checks::{Check, Report};
 use futures::future::BoxFuture;
-use lifecycle::{Stage, TaskStages};
+use lifecycle::TaskStages;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use store::{Digest, HookResults, Object, ObjectData, ObjectFilter, Records, Run, TaskResult, unless_lost};
 
 use crate::Engine;
 use crate::context::Context;
-use crate::logs::{marked, secrets};
+use crate::logs::run_secrets;
 use crate::run_data::stored_plan;
 
 /// The checks of each run. One whose blob is lost is left out.
@@ -72,17 +72,12 @@ async fn put(context: &Context, value: &impl Serialize) -> Result<Digest, store:
     Ok(context.store.blobs().put_bytes(serde_json::to_vec(value).unwrap_or_default()).await?.digest)
 }
 
-/// Masks reports as the log of this stage is masked.
-async fn masked(
-    context: &Context,
-    run: &Run,
-    stage: Stage,
-    mut reports: Vec<Report>,
-) -> Result<Vec<Report>, store::Error> {
-    let masks = [secrets::mask_of_run(context, run).await?, marked::mask(context, run, stage).await?];
+/// Masks reports as the run's logs are masked.
+async fn masked(context: &Context, run: &Run, mut reports: Vec<Report>) -> Result<Vec<Report>, store::Error> {
+    let Some(mask) = run_secrets::mask(context, run).await? else { return Ok(reports) };
     let mask = move || {
         for report in &mut reports {
-            report.mask(|text| masks.iter().flatten().fold(text, |text, mask| mask.masked(text)));
+            report.mask(|text| mask.masked(text));
         }
         reports
     };
@@ -104,8 +99,7 @@ impl Engine {
         Box::pin(async move {
             // A run that has ended may no longer know its secrets.
             let reports = Vec::from_iter((!run.state.is_final()).then_some(report));
-            let mut report =
-                masked(&self.context, run, Stage::Plan, reports).await?.pop().unwrap_or_default();
+            let mut report = masked(&self.context, run, reports).await?.pop().unwrap_or_default();
             let summary = std::mem::take(&mut report.summary);
             if report.findings.is_empty() {
                 return Ok((summary, None));

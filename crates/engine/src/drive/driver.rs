@@ -240,7 +240,9 @@ impl Driver {
         match self.supervisor.turn(&directory, request, &mut caller).await? {
             Turn::Again => Ok(Next::Again),
             Turn::Refused(why) => self.refuse(run, why).await,
-            Turn::Ended(ended) => self.conclude(run, stage, job, Some((&directory, request)), &ended).await,
+            Turn::Ended(ended) => {
+                Box::pin(self.conclude(run, stage, job, Some((&directory, request)), &ended)).await
+            }
         }
     }
 
@@ -266,7 +268,9 @@ impl Driver {
                 self.record(run, Event::Launch, None, RunUpdate::default()).await
             }
             Progress::Refused(why) => self.refuse(run, why).await,
-            Progress::Ended(ended) => self.conclude(run, stage, Job::Stage(stage), None, &ended).await,
+            Progress::Ended(ended) => {
+                Box::pin(self.conclude(run, stage, Job::Stage(stage), None, &ended)).await
+            }
         }
     }
 
@@ -286,6 +290,16 @@ impl Driver {
             Err(error) if error.is_transient() => return Err(error.into()),
             rescued => rescued,
         };
+        // Before anything is masked.
+        if job == Job::Stage(Stage::Plan) {
+            match Box::pin(stage::read_states::mask_outputs(context, run)).await {
+                Err(error) if error.is_transient() && self.mode == Mode::Normal => return Err(error.into()),
+                Err(error) => {
+                    tracing::error!(%error, "the secrets of the states that the plan has read are unknown")
+                }
+                Ok(()) => {}
+            }
+        }
         let conclude = async {
             match &self.mode {
                 // An apply that never started has no outcome of its own.

@@ -10,7 +10,7 @@ use store::{Blob, Digest, Run};
 
 use crate::Engine;
 use crate::context::Context;
-use crate::logs::{marked, secrets};
+use crate::logs::run_secrets::{self, Credentials};
 
 #[derive(Debug)]
 struct BlobLog(Blob);
@@ -31,10 +31,9 @@ pub(crate) async fn open(context: &Context, run: &Run, stage: Stage) -> Result<O
     let live = context.logs.live(run, stage);
     let log = if stage == Stage::PolicyCheck { log } else { log.holding(live.results) };
     let states = (stage == Stage::Apply).then_some(live.states);
-    // They are already masked in a stored log.
-    let marked =
-        if run.logs.contains_key(&stage) { Vec::new() } else { marked::so_far(context, run, stage).await? };
-    Ok(Some(log.masking(secrets::of_run(context, run, marked).await?).masking_states(states)))
+    let credentials =
+        if run.logs.contains_key(&stage) { Credentials::None } else { Credentials::AtStartOf(stage) };
+    Ok(Some(log.masking(run_secrets::of(context, run, credentials).await?).masking_states(states)))
 }
 
 async fn open_unmasked(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
@@ -74,11 +73,11 @@ pub(crate) async fn persist(
                 };
                 runner::run_files::blocking(erase).await?;
             }
-            let marked = marked::mask(context, run, stage).await?;
-            for mask in secrets::mask_of_run(context, run).await?.into_iter().chain(marked) {
+            if let Some(mask) = run_secrets::mask(context, run).await? {
                 // Mask the file now, because it outlives the settings that list the secrets.
                 let file = path.clone();
-                let masked = move || mask.rewrite(&OpenOptions::new().read(true).write(true).open(file)?);
+                let masked =
+                    move || runner::mask_file(&mask, &OpenOptions::new().read(true).write(true).open(file)?);
                 let masked = async_util::spawn_blocking(masked).await.map_err(io::Error::other);
                 masked.flatten().map_err(|error| StageError::file("write", &path, &error))?;
             }
@@ -130,11 +129,14 @@ pub(crate) async fn with_message(
 pub(crate) async fn tail(context: &Context, run: &Run, stage: Stage) -> Result<String, store::Error> {
     const LENGTH: u64 = 256 * 1024;
     let Some(log) = open(context, run, stage).await? else { return Ok(String::new()) };
+    // A stored log is masked already.
+    let log = match run.logs.contains_key(&stage) {
+        true => log,
+        false => log.masking(run_secrets::of(context, run, Credentials::All).await?),
+    };
     let read = move || log.read(log.len(true)?.saturating_sub(LENGTH), LENGTH);
     let tail = async_util::spawn_blocking(read).await.ok().and_then(Result::ok).unwrap_or_default();
-    // A stored log is masked already.
-    let marked = if run.logs.contains_key(&stage) { None } else { marked::mask(context, run, stage).await? };
-    secrets::masked(marked.as_ref(), String::from_utf8_lossy(&tail).into_owned()).await
+    Ok(String::from_utf8_lossy(&tail).into_owned())
 }
 
 impl Engine {

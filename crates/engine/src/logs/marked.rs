@@ -7,29 +7,19 @@ use std::sync::Arc;
 use async_util::blocking;
 use lifecycle::Stage;
 use review::Maskable;
+use runner::RunDir;
 use runner::run_files::open_optional;
-use runner::{Mask, RunDir};
 use store::{Run, unless_lost};
 
 use crate::context::Context;
 use crate::logs::live::{Marked, PlanSource};
-use crate::logs::secrets;
 
-/// The mask for the log of a stage that has ended. A failed plan has only the state's values.
-pub(crate) async fn mask(
-    context: &Context,
-    run: &Run,
-    stage: Stage,
-) -> Result<Option<Arc<Mask>>, store::Error> {
-    let mut texts = now(context, run, stage).await?.all.clone();
-    if stage == Stage::Apply {
-        // The state of another backend, or one that OpenTofu encrypts.
-        let path = RunDir::new(&context.data_dir, run.id).pulled_state();
-        texts.extend(
-            blocking(move || Maskable::of(&[], &contents(open_optional(&path).ok().flatten())).all).await,
-        );
-    }
-    secrets::mask_of(texts).await
+/// The credentials of a state that the run's apply has written to another backend, or that OpenTofu encrypts.
+pub(super) async fn in_pulled_state(context: &Context, run: &Run) -> Vec<String> {
+    let Ok(Some(file)) = open_optional(&RunDir::new(&context.data_dir, run.id).pulled_state()) else {
+        return Vec::new();
+    };
+    blocking(move || Maskable::of(&[], &contents(Some(file))).all).await
 }
 
 /// Empty if the file is missing or unreadable.
@@ -39,17 +29,19 @@ fn contents(file: Option<File>) -> Vec<u8> {
 }
 
 /// The values for the log of a running stage: those that were known when it began.
-pub(crate) async fn so_far(context: &Context, run: &Run, stage: Stage) -> Result<Vec<String>, store::Error> {
-    let cached = context.logs.live(run, stage).at_start;
-    Ok(cached.get_or_try_init(|| now(context, run, stage)).await?.all.clone())
+pub(super) async fn at_start(
+    context: &Context,
+    run: &Run,
+    stage: Stage,
+) -> Result<Arc<Maskable>, store::Error> {
+    context.logs.live(run, stage).at_start.get_or_try_init(|| now(context, run)).await.cloned()
 }
 
 /// The values of the current plan and state. Both can be large, so they are read again only if one has changed.
-pub(crate) async fn now(context: &Context, run: &Run, stage: Stage) -> Result<Arc<Maskable>, store::Error> {
-    if !matches!(stage, Stage::Plan | Stage::Apply) {
-        return Ok(Arc::default());
-    }
-    let (blobs, latest) = (context.store.blobs(), context.logs.live(run, stage).latest);
+pub(super) async fn now(context: &Context, run: &Run) -> Result<Arc<Maskable>, store::Error> {
+    let blobs = context.store.blobs();
+    // All stages share the plan's entry.
+    let latest = context.logs.live(run, Stage::Plan).latest;
     let mut latest = latest.lock().await;
     let state = context.store.current_state(run.workspace).await?.map(|version| version.digest);
     let stored = run.plan.as_ref().and_then(|plan| plan.plan_json);

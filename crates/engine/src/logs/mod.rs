@@ -1,13 +1,14 @@
-//! The logs of stages, and the secrets that are masked in them.
+//! The logs of stages, and the secrets that are masked in them and in every other view.
 
-mod former;
 pub(crate) mod live;
 pub(crate) mod log;
-pub(crate) mod marked;
+mod marked;
 mod outbound;
+pub(crate) mod remembered;
+pub(crate) mod run_secrets;
 pub(crate) mod secrets;
 pub(crate) mod state;
 pub(crate) mod watch;
 
-pub use former::FormerSecrets;
 pub use outbound::OutboundMask;
+pub use secrets::StateSecrets;

@@ -1,18 +1,20 @@
 //! Masks what is sent to a forge or a chat, where it has more readers than its run, and stays.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use mask::Mask;
 use review::PlanDiff;
-use runner::Mask;
 use store::{Records, Run};
 
 use crate::context::Context;
+use crate::logs::run_secrets::{self, Credentials};
 use crate::logs::secrets;
 use crate::run_data::stored_plan;
 
 /// A run's own secrets, its workspace's, and those for pull requests. A run with the weaker environment knows only the last.
 #[derive(Clone)]
-pub struct OutboundMask(Vec<Arc<Mask>>);
+pub struct OutboundMask(Option<Arc<Mask>>);
 
 /// The values of one plan that are kept. A comment has room for fewer.
 const MAX_VALUE_BYTES: usize = 512 << 10;
@@ -23,18 +25,26 @@ impl Context {
         let config =
             registry.repositories.values().find_map(|one| Some(one.planning_workspace(run.workspace)?.1));
         let environment = config.and_then(|config| config.environment.as_ref());
-        let for_pull_requests: Vec<String> = environment
+        let mut texts: Vec<String> = environment
             .iter()
             .flat_map(|(_, sensitive)| sensitive.iter())
-            .filter(|(name, value)| !runner::mask::is_public_variable(name, value.expose()))
+            .filter(|(name, value)| !runner::is_public_variable(name, value.expose()))
             .map(|(_, value)| value.expose().clone())
             .collect();
-        let masks = [
-            secrets::mask_of_run(self, run).await?,
-            secrets::of_workspace(self, &self.store.workspace(run.workspace).await?).await?,
-            secrets::mask_of(for_pull_requests).await?,
-        ];
-        Ok(OutboundMask(masks.into_iter().flatten().collect()))
+        texts.extend(secrets::of_workspace(self, &self.store.workspace(run.workspace).await?).await?);
+        if run.state.is_final() {
+            // Its own secrets are gone, and what it has stored may predate one of these.
+            let read = match &run.plan {
+                Some(plan) => BTreeSet::from_iter(plan.inputs.iter().map(|input| input.workspace)),
+                None => registry.dependencies.parents(run.workspace).iter().copied().collect(),
+            };
+            for source in read {
+                texts.extend(secrets::of_outputs(self, source, None).await?.texts);
+            }
+        } else {
+            texts.extend(run_secrets::texts(self, run, Credentials::NotInPlan).await?);
+        }
+        Ok(OutboundMask(secrets::mask_of(texts).await.map(Arc::new)))
     }
 }
 

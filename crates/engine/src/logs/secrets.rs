@@ -1,17 +1,24 @@
-//! Collects the values to mask for a run or a workspace.
+//! The secrets of a workspace, of its state versions, and of its outputs.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use async_util::blocking;
-use lifecycle::StageError;
 use lifecycle::id::WorkspaceId;
-use runner::mask::{is_public_variable, leaves, public_leaves};
-use runner::{Mask, RunDir, Secrets, secret_files, variables};
-use store::{PlanSummary, Run, Settings, Workspace};
+use mask::{Mask, leaves, public_leaves};
+use review::Maskable;
+use runner::{is_public_variable, variables};
+use store::{Digest, ReadStateError, Settings, StateStorage, StateVersion, Workspace, unless_lost};
 
 use crate::Engine;
 use crate::context::Context;
+
+/// The secrets that some state versions may hold, apart from the credentials that they mark themselves.
+pub struct StateSecrets {
+    /// The values.
+    pub texts: BTreeSet<String>,
+    /// `false` if a version may hold others, because an earlier release wrote it and its plan is gone.
+    pub are_all: bool,
+}
 
 /// The sensitive values in these settings, with a run's own values for variables that the workspace calls sensitive.
 fn secret_texts(settings: &Settings) -> Vec<String> {
@@ -29,7 +36,7 @@ fn secret_texts(settings: &Settings) -> Vec<String> {
 
 /// The secrets in these settings, and the `former` ones. Earlier releases recorded public values as secrets too, and those
 /// never leave the state.
-fn with_former(settings: Option<&Settings>, mut former: BTreeSet<String>) -> BTreeSet<String> {
+pub(super) fn with_former(settings: Option<&Settings>, mut former: BTreeSet<String>) -> BTreeSet<String> {
     let Some(settings) = settings else { return former };
     for (name, value) in &settings.sensitive_environment {
         if is_public_variable(name, value) {
@@ -43,56 +50,28 @@ fn with_former(settings: Option<&Settings>, mut former: BTreeSet<String>) -> BTr
     former
 }
 
-/// The secrets of the run and `texts`, if it has settings that define them.
-pub(crate) async fn of_run(
-    context: &Context,
-    run: &Run,
-    mut texts: Vec<String>,
-) -> Result<Option<Secrets>, store::Error> {
-    let Some(settings) = context.settings.of_run(run).await? else { return Ok(None) };
-    texts.extend(known(context, run, &settings).await?);
-    texts.extend(context.runner.host().proxy_passwords());
-    Ok(Some(Secrets::new(texts, settings.run_variables, RunDir::new(&context.data_dir, run.id))))
-}
-
-/// The mask for the run's secrets as they are now.
-pub(crate) async fn mask_of_run(context: &Context, run: &Run) -> Result<Option<Arc<Mask>>, store::Error> {
-    match of_run(context, run, Vec::new()).await? {
-        Some(secrets) if !secrets.is_empty() => Ok(blocking(move || secrets.mask()).await),
-        _ => Ok(None),
-    }
-}
-
 /// The mask for these values.
-pub(crate) async fn mask_of(texts: Vec<String>) -> Result<Option<Arc<Mask>>, store::Error> {
-    if texts.is_empty() {
-        return Ok(None);
-    }
-    Ok(blocking(move || Mask::of(&texts).map(Arc::new)).await)
+pub(crate) async fn mask_of(texts: impl IntoIterator<Item = String>) -> Option<Mask> {
+    let texts = Vec::from_iter(texts);
+    if texts.is_empty() { None } else { blocking(move || Mask::of(&texts)).await }
 }
 
-/// Applies `mask` to `text`.
-pub(crate) async fn masked(mask: Option<&Arc<Mask>>, text: String) -> Result<String, store::Error> {
-    match mask.cloned() {
-        Some(mask) => Ok(blocking(move || mask.masked(text)).await),
-        None => Ok(text),
-    }
-}
-
-/// The values that are secret on any machine, before the run's configuration is read.
-pub(crate) async fn known(
+/// Those of `texts` that occur in a stored plan or state. All do, if they are too large to search for.
+pub(crate) async fn occurring(
     context: &Context,
-    run: &Run,
-    settings: &Settings,
+    texts: Vec<String>,
+    document: Option<Digest>,
 ) -> Result<Vec<String>, store::Error> {
-    Ok(Vec::from_iter(with_former(Some(settings), in_state(context, run.workspace).await?)))
+    let Some(document) = document.filter(|_| !texts.is_empty()) else { return Ok(Vec::new()) };
+    let bytes = unless_lost(context.store.blobs().read(document).await)?.unwrap_or_default();
+    Ok(blocking(move || Mask::occurring(texts.clone(), &bytes).unwrap_or(texts)).await)
 }
 
-/// The mask for a workspace's outputs.
+/// The workspace's sensitive values, and the other secrets that its current state may hold.
 pub(crate) async fn of_workspace(
     context: &Context,
     workspace: &Workspace,
-) -> Result<Option<Arc<Mask>>, store::Error> {
+) -> Result<BTreeSet<String>, store::Error> {
     let config = context.config();
     let retired =
         config.retired.get(&workspace.name).filter(|_| workspace.origin == store::Origin::ConfigFile);
@@ -100,53 +79,109 @@ pub(crate) async fn of_workspace(
         Some(block) => Some(context.settings.of_block(workspace, block).await?),
         None => context.settings.of(workspace).await?,
     };
-    mask_of(Vec::from_iter(with_former(settings.as_ref(), in_state(context, workspace.id).await?))).await
+    Ok(with_former(settings.as_ref(), in_state(context, workspace.id).await?))
 }
 
-/// The current and former secrets that the workspace's state may contain.
-async fn in_state(context: &Context, workspace: WorkspaceId) -> Result<BTreeSet<String>, store::Error> {
-    let Some(blob) = context.store.state_binding(workspace).await?.secrets else {
-        return Ok(BTreeSet::new());
-    };
+/// The secrets that the workspace has [remembered](super::remembered).
+pub(crate) async fn in_state(context: &Context, id: WorkspaceId) -> Result<BTreeSet<String>, store::Error> {
+    read(context, context.store.state_binding(id).await?.secrets).await
+}
+
+/// Reads a stored list of secrets.
+pub(super) async fn read(context: &Context, blob: Option<Digest>) -> Result<BTreeSet<String>, store::Error> {
+    let Some(blob) = blob else { return Ok(BTreeSet::new()) };
     match context.store.blobs().read_secret_json(blob).await {
         // Failing here would prevent any run from replacing the corrupt blob.
         Err(error) if !error.is_transient() => {
-            tracing::error!(%error, %workspace, "cannot read the workspace's former secrets; they are no longer masked");
+            tracing::error!(%error, "cannot read a workspace's former secrets; they are no longer masked");
             Ok(BTreeSet::new())
         }
         read => read,
     }
 }
 
-/// Records the secrets that occur in a plan, which includes the prior state. So a secret that is changed or removed stays masked
-/// until it has left the state, and one that never enters the state is not stored.
-pub(crate) async fn remember(
+/// What the daemon can read of the workspace's state: all of it, or the outputs that a run has recorded.
+pub(crate) async fn readable_state(
     context: &Context,
-    run: &Run,
-    plan: Option<&PlanSummary>,
-) -> Result<(), StageError> {
-    let Some(json) = plan.and_then(|plan| plan.plan_json) else { return Ok(()) };
-    let before = in_state(context, run.workspace).await?;
-    let mut texts = with_former(context.settings.of_run(run).await?.as_ref(), before.clone());
-    texts.extend(secret_files::read_all(&context.runner.run_dir(run.id)));
-    texts.retain(|text| !runner::state_encryption::defines_keys(text));
-    if texts.is_empty() && before.is_empty() {
-        return Ok(());
+    workspace: &Workspace,
+) -> Result<Option<Digest>, store::Error> {
+    let stored = match workspace.state_storage {
+        Some(StateStorage::Backend(_)) => None,
+        _ => context.store.current_state(workspace.id).await?,
+    };
+    match stored {
+        Some(version) if !version.meta.is_encrypted() => Ok(Some(version.digest)),
+        _ => Ok(context.store.state_binding(workspace.id).await?.outputs.map(|outputs| outputs.blob)),
     }
-    let json = context.store.blobs().read(json).await?;
-    let texts = BTreeSet::from_iter(blocking(move || Mask::occurring(Vec::from_iter(texts), &json)).await?);
-    if texts != before {
-        let blob =
-            if texts.is_empty() { None } else { Some(context.store.blobs().put_secret_json(&texts).await?) };
-        context.store.set_state_secrets(run.workspace, blob).await?;
+}
+
+/// What a workspace hides of its outputs.
+#[derive(Default)]
+pub(crate) struct OutputSecrets {
+    /// The outputs that are declared sensitive.
+    pub(crate) names: Vec<String>,
+    /// Their values, and the secrets that the other outputs contain.
+    pub(crate) texts: Vec<String>,
+}
+
+/// The secrets that another workspace gets with the outputs of this one: those of `version`, or else the current ones.
+pub(crate) async fn of_outputs(
+    context: &Context,
+    id: WorkspaceId,
+    version: Option<&StateVersion>,
+) -> Result<OutputSecrets, store::Error> {
+    let blobs = context.store.blobs();
+    let Some(workspace) = context.store.workspaces_with(&[id]).await?.remove(&id) else {
+        return Ok(OutputSecrets::default());
+    };
+    let state = match version.filter(|version| !version.meta.is_encrypted()) {
+        Some(version) => Some(version.digest),
+        None => readable_state(context, &workspace).await?,
+    };
+    let Some(state) = state else { return Ok(OutputSecrets::default()) };
+    let outputs = match blobs.state_outputs(state).await {
+        Err(ReadStateError::Store(error)) if error.is_transient() => return Err(error),
+        outputs => outputs.unwrap_or_default(),
+    };
+    let mut found = OutputSecrets::default();
+    let mut plain = String::new();
+    for output in outputs {
+        if output.sensitive {
+            leaves(&review::Json::of(&output.value).to_plain(), &mut found.texts);
+            found.names.push(output.name);
+        } else {
+            plain.extend([output.value.get(), "\n"]);
+        }
     }
-    Ok(())
+    if !plain.is_empty() {
+        let mut own = Vec::from_iter(of_workspace(context, &workspace).await?);
+        let state = unless_lost(blobs.read(state).await)?.unwrap_or_default();
+        found.texts.extend(
+            blocking(move || {
+                own.extend(Maskable::of(&[], &state).all);
+                Mask::occurring(own.clone(), plain.as_bytes()).unwrap_or(own)
+            })
+            .await,
+        );
+    }
+    Ok(found)
 }
 
 impl Engine {
-    /// Returns a mask for the workspace's current secrets, or `None` if it has none or was removed.
-    pub async fn mask_of(&self, workspace: &Workspace) -> Result<Option<Arc<Mask>>, store::Error> {
-        of_workspace(&self.context, workspace).await
+    /// The secrets to mask in the workspace's current state, and in these versions.
+    pub async fn state_secrets(
+        &self,
+        workspace: &Workspace,
+        versions: &[&StateVersion],
+    ) -> Result<StateSecrets, store::Error> {
+        let context = &self.context;
+        let mut found = StateSecrets { texts: of_workspace(context, workspace).await?, are_all: true };
+        for version in versions {
+            let (blob, are_all) = context.store.version_secrets(version.id).await?;
+            found.texts.extend(read(context, blob).await?);
+            found.are_all &= are_all;
+        }
+        Ok(found)
     }
 }
 

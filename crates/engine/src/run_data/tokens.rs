@@ -41,7 +41,7 @@ impl RunTokens {
     }
 }
 
-fn acting<'w>(run: &Run, workspace: &'w Workspace) -> ActingRun<'w> {
+pub(crate) fn acting<'w>(run: &Run, workspace: &'w Workspace) -> ActingRun<'w> {
     ActingRun {
         run: run.id,
         workspace: workspace.id,

@@ -20,10 +20,11 @@ use store::{Object, Origin, Project, Run, Settings, Source, Workspace};
 use versions::Engine;
 
 use super::configuration::fetch_request;
+use super::read_states;
 use super::{module_login, verify};
 use crate::context::Context;
 use crate::identity;
-use crate::logs::secrets;
+use crate::logs::remembered;
 use crate::run_data::snapshot;
 use crate::workspaces::settings::access;
 use crate::workspaces::team_variables::check_reserved;
@@ -146,7 +147,9 @@ pub(crate) async fn apply(
             .await?;
     }
     if run.facts.save_plan {
-        secrets::remember(context, run, Some(plan)).await?;
+        // A new leader lacks what the plan had added to the run's secrets.
+        read_states::mask_outputs(context, run).await?;
+        remembered::after_plan(context, run, plan.plan_json).await?;
     }
     let apply = Apply {
         plan_digest: plan.plan_digest.to_string(),
@@ -178,6 +181,10 @@ async fn spec(
     } else {
         Vec::new()
     };
+    let agents = if matches!(work, Work::Fetch(_)) { Vec::new() } else { context.store.agents().await? };
+    let agent_dirs = std::collections::BTreeSet::from_iter(
+        agents.into_iter().map(|agent| agent.description.data_dir.into()),
+    );
     let config = context.config();
     let server = &config.server;
     let releases = |engine| {
@@ -202,6 +209,7 @@ async fn spec(
         schema_cache: server.schema_cache,
         identity,
         daemon_paths,
+        agent_dirs: Vec::from_iter(agent_dirs),
         work,
     })
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use runner::Mask;
+use mask::Mask;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 

@@ -22,6 +22,7 @@ mod policy_check;
 mod policy_sets;
 mod provenance;
 mod provider_schemas;
+pub(crate) mod read_states;
 mod recover;
 mod reviewed;
 mod stale_states;
@@ -44,6 +45,7 @@ use runner::{Ended, RunDir};
 use store::{Run, Workspace};
 
 use crate::context::Context;
+use crate::logs::remembered;
 
 /// A unit of execution: a stage, or the fetch that precedes a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -140,6 +142,14 @@ pub(crate) async fn conclude(
             Err(StageError::Permanent("a pending run executes nothing".to_owned()))
         }
     };
+    if job == Job::Stage(Stage::Apply)
+        && let Err(error) = Box::pin(remembered::after_apply(context, run)).await
+    {
+        if error.is_transient() {
+            return Err(error.into());
+        }
+        tracing::error!(%error, run = %run.id, "can't record the secrets of the new state");
+    }
     match concluded {
         Err(StageError::Permanent(why)) => Ok(failed(run.state.stage(), why)),
         other => other,

@@ -22,7 +22,7 @@ use super::{
 use crate::consent::merges;
 use crate::consent::of_plan::approvals_of;
 use crate::context::Context;
-use crate::logs::secrets;
+use crate::logs::remembered;
 use crate::run_data::shared_files;
 
 /// Stores the fetched configuration, and either continues or fails the plan.
@@ -158,7 +158,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         notes.extend(note);
     }
     if !run.entry().bypasses_queue {
-        secrets::remember(context, run, plan.as_ref()).await?;
+        remembered::after_plan(context, run, plan.as_ref().and_then(|plan| plan.plan_json)).await?;
     }
     let update = RunUpdate { configuration_version, plan, notes, failure, ..RunUpdate::default() };
     let policies = !run.facts.cause.is_assessment() && context.authorizer().has_policies(workspace);

@@ -15,10 +15,12 @@ use store::{BlobStore, Digest, PlanSummary, Run};
 
 use super::{keyless_plan, provider_schemas};
 use crate::context::Context;
-use crate::logs::{marked, secrets};
+use crate::logs::run_secrets::{self, Credentials};
+use crate::logs::secrets;
 use lifecycle::StageError;
+use mask::Mask;
 use runner::run_files::{blocking, open_optional, open_required, read_json};
-use runner::{Mask, RunDir, Workdir};
+use runner::{RunDir, Workdir};
 
 pub(super) struct Plan {
     pub(super) file: Summary,
@@ -67,8 +69,8 @@ impl Plan {
 pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) -> Result<Plan, StageError> {
     let blobs = context.store.blobs();
     let path = run_dir.plan_json();
-    let mask = secrets::mask_of_run(context, run).await?;
-    let marked = marked::now(context, run, Stage::Plan).await?;
+    let mask =
+        secrets::mask_of(run_secrets::texts(context, run, Credentials::NotInPlan).await?).await.map(Arc::new);
     let schemas = run.facts.save_plan.then(|| run_dir.provider_schemas());
     let is_in_change = run.options.change.is_some();
     open_required(&run_dir.plan())?;
@@ -82,12 +84,8 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
         let schemas = schemas.map(|path| provider_schemas::of_plan(&json, &path)).transpose()?;
         let original = (is_in_change && json.len() <= stored_diff::MAX_PLAN_BYTES).then(|| json.clone());
         // Mask now, because the run's secrets are unavailable once it finishes.
-        let former = Mask::of(&marked.former);
-        let mut is_masked = false;
-        for mask in mask.as_deref().into_iter().chain(&former) {
-            is_masked |= mask.apply_to_plan(&mut json)?;
-        }
-        let masked = is_masked.then_some(json);
+        let is_masked = mask.map_or(Ok(false), |mask| mask.apply_to_plan(&mut json));
+        let masked = is_masked.map_err(|error| StageError::Permanent(error.to_string()))?.then_some(json);
         // Its own task, because no failure of the comparison may fail the plan.
         let diff = original.map(|original| {
             let masked = masked.clone();

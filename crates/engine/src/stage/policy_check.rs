@@ -17,6 +17,8 @@ use super::conclusion::{Conclusion, failed};
 use super::policy_sets;
 use crate::Engine;
 use crate::context::Context;
+use crate::logs::run_secrets::{self, Credentials};
+use crate::logs::secrets;
 use crate::readiness::policy_versions;
 use lifecycle::StageError;
 use runner::RunDir;
@@ -38,13 +40,16 @@ fn threads(processors: usize, checks: usize) -> NonZeroUsize {
 pub(super) async fn prepare(context: &Context, run: &Run, workspace: &Workspace) -> Result<Spec, StageError> {
     let run_dir = RunDir::new(&context.data_dir, run.id);
     let authorizer = context.authorizer();
-    let plan_json = run
+    let stored_json = run
         .plan
         .as_ref()
         .and_then(|plan| plan.plan_json)
         .ok_or_else(|| StageError::Permanent("there is no plan to check".to_owned()))?;
-    let plan_json =
-        context.store.blobs().plaintext_file(plan_json, run_dir.plaintext_copies().join("plan.json")).await?;
+    let plan_json = context
+        .store
+        .blobs()
+        .plaintext_file(stored_json, run_dir.plaintext_copies().join("plan.json"))
+        .await?;
     let (mut sets, mut preamble) = (Vec::new(), String::new());
     // Each digest is taken before its set is read, so that an edit in between outdates the plan.
     let mut versions = PolicySets::default();
@@ -71,10 +76,12 @@ pub(super) async fn prepare(context: &Context, run: &Run, workspace: &Workspace)
     let processors = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
     let (under_way, _) = context.store.waiting().await?;
     let checks = under_way.iter().filter(|other| matches!(other.entry.state, State::PolicyCheck(_))).count();
+    let texts = run_secrets::texts(context, run, Credentials::NotInPlan).await?;
     let request = CheckRequest {
         format: policy::REQUEST_FORMAT,
         plan_json: plan_json.clone(),
         run: run_document(context, run, workspace).await?,
+        secrets: secrets::occurring(context, texts, Some(stored_json)).await?,
         sets,
         threads: threads(processors, checks),
         report: run_dir.policy_report(),

@@ -1,15 +1,15 @@
 //! Stores and reads what the rehearsal of a provider upgrade has installed.
 
 use futures::future::BoxFuture;
+use lifecycle::StageError;
 use lifecycle::upgrade::{NewLockFile, UpgradeReport};
-use lifecycle::{Stage, StageError};
 use runner::RunDir;
 use runner::run_files::read_json;
 use store::{Object, ObjectFilter, Run, UpgradeResult, Workspace, unless_lost};
 
 use crate::Engine;
 use crate::context::Context;
-use crate::logs::{marked, secrets};
+use crate::logs::run_secrets;
 use crate::run_data::stored_plan;
 
 /// Does nothing if the run ended before its providers were installed. Idempotent.
@@ -20,9 +20,10 @@ pub(super) async fn keep(
     run_dir: &RunDir,
 ) -> Result<(), StageError> {
     let Some(report) = read_json(&run_dir.upgrade_report())? else { return Ok(()) };
-    let masks = [secrets::mask_of_run(context, run).await?, marked::mask(context, run, Stage::Plan).await?];
-    let report =
-        masked(report, |text| masks.iter().flatten().fold(text.to_owned(), |text, mask| mask.masked(text)));
+    let report = match run_secrets::mask(context, run).await? {
+        Some(mask) => masked(report, |text| mask.masked(text.to_owned())),
+        None => report,
+    };
     let json = serde_json::to_vec(&report).map_err(|error| StageError::Permanent(error.to_string()))?;
     let store = &context.store;
     let data = UpgradeResult { report: store.blobs().put_bytes(json).await?.digest };

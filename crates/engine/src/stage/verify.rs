@@ -11,7 +11,7 @@ use source_fetch::FetchReport;
 use store::{ReadStateError, Run, Settings, StateMeta, StateResource, Workspace};
 
 use crate::context::Context;
-use crate::logs::secrets;
+use crate::logs::run_secrets;
 use crate::run_data::snapshot;
 use crate::state::binding::Target;
 use crate::state::check::{self, After, End, Planned};
@@ -96,8 +96,8 @@ pub(super) async fn target(
     report: &FetchReport,
     environment: &BTreeMap<String, String>,
 ) -> Result<Target, StageError> {
-    let mask = secrets::mask_of_run(context, run).await?;
-    Target::read(run.workspace, report, environment, mask.as_deref())
+    let mask = run_secrets::mask(context, run).await?;
+    Target::read(run.workspace, report, environment, mask.as_ref())
 }
 
 /// Without mounts, a saved plan runs at another path than the workspace's other runs, and must not depend on it.
@@ -196,7 +196,7 @@ pub(super) async fn apply(
     let Some(json) = plan.plan_json else { return Ok(Findings::default()) };
     let json = context.store.blobs().open(json).await?;
     let log = RunDir::new(&context.data_dir, run.id).log(Stage::Apply);
-    let mask = secrets::mask_of_run(context, run).await?;
+    let mask = run_secrets::mask(context, run).await?;
     blocking(move || {
         let unreadable = |error| StageError::Permanent(format!("cannot read the plan: {error}"));
         let planned = Planned::read(json.reader()).map_err(unreadable)?;

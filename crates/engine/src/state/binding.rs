@@ -9,8 +9,9 @@ use store::{Run, Store, Workspace};
 
 use super::location::{Backend, Location, Relation};
 use lifecycle::StageError;
+use mask::Mask;
+use runner::Workdir;
 use runner::run_files::read_json;
-use runner::{Mask, Workdir};
 
 /// The state that a run was initialized with.
 #[derive(Clone)]

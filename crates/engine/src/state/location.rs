@@ -33,6 +33,28 @@ pub(super) enum Relation {
 }
 
 impl Location {
+    /// The state that a `terraform_remote_state` with these arguments reads.
+    pub(crate) fn of_read(arguments: &Value, environment: &BTreeMap<String, String>) -> Option<Self> {
+        let r#type =
+            arguments["backend"].as_str().filter(|kind| !["remote", "cloud"].contains(kind))?.to_owned();
+        let workspace = arguments["workspace"].as_str().unwrap_or("default");
+        Some(
+            Backend { r#type, config: arguments["config"].clone() }
+                .location(workspace, environment, |_| false),
+        )
+    }
+
+    /// Whether a reader of this location may get the bound state. Two runs can reach one service at different endpoints.
+    pub(crate) fn may_be(&self, bound: &BackendLocation) -> bool {
+        fn names(parts: &LocationParts) -> (&str, &str, Vec<&LocationPart>) {
+            let arguments = parts.arguments.iter().filter(|part| !part.name.starts_with("endpoint"));
+            (&parts.backend, &parts.terraform_workspace, arguments.collect())
+        }
+        let own = &self.exact.parts;
+        let is_named = !own.arguments.is_empty() && own.arguments.iter().all(|part| part.value.is_some());
+        self.relation_to(bound) != Relation::Other || is_named && names(own) == names(&bound.parts)
+    }
+
     pub(super) fn relation_to(&self, bound: &BackendLocation) -> Relation {
         let mut adds_namespace = false;
         let mut may_be_same = bound.fingerprint == self.of_arguments;

@@ -4,7 +4,7 @@ pub(crate) mod apply_log;
 pub(crate) mod binding;
 pub(crate) mod check;
 pub(crate) mod collect;
-mod location;
+pub(crate) mod location;
 pub(crate) mod outputs;
 mod pg_database;
 pub(crate) mod printed;

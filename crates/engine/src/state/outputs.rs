@@ -5,8 +5,8 @@ use std::io::Read as _;
 use std::path::Path;
 
 use lifecycle::id::WorkspaceId;
+use mask::Mask;
 use review::Maskable;
-use runner::Mask;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use source_fetch::DetectedStorage;

@@ -4,6 +4,7 @@ mod baselines;
 mod config_checksums;
 mod fingerprints;
 mod run_variables;
+mod state_secrets;
 mod team_values;
 mod user_activity;
 
@@ -56,6 +57,10 @@ pub(crate) async fn take_due_steps(context: &Context) -> Result<(), store::Error
     if store.is_upgrade_due(UpgradeStep::Fingerprints).await? {
         Box::pin(fingerprints::normalize_all(context)).await?;
         store.finish_upgrade(UpgradeStep::Fingerprints).await?;
+    }
+    if store.is_upgrade_due(UpgradeStep::StateSecrets).await? {
+        Box::pin(state_secrets::record_all(context)).await?;
+        store.finish_upgrade(UpgradeStep::StateSecrets).await?;
     }
     Ok(())
 }

@@ -7,8 +7,8 @@ use std::time::Duration;
 use async_util::blocking;
 use jiff::Timestamp;
 use lifecycle::id::{StateVersionId, WorkspaceId};
+use mask::Mask;
 use review::{Action, Review};
-use runner::Mask;
 use store::unless_lost;
 use store::{ChangeSource, ResourceChange, ResourceEvent, Run, UnindexedChanges, Workspace};
 
@@ -41,7 +41,7 @@ impl Engine {
             let _ = tokio::time::timeout(TIME_LIMIT, updating).await;
             is_complete = store.unindexed_changes(id, 1).await?.is_empty();
         }
-        let address = match self.mask_of(workspace).await? {
+        let address = match secrets::mask_of(secrets::of_workspace(&self.context, workspace).await?).await {
             Some(mask) => mask.masked_address(address.to_owned()),
             None => address.to_owned(),
         };
@@ -99,7 +99,8 @@ async fn index_batch(context: &Context, workspace: WorkspaceId) -> Result<bool, 
         return Ok(!runs.is_empty());
     }
     // The key in an address can be a secret.
-    let mask = secrets::of_workspace(context, &store.workspace(workspace).await?).await?;
+    let texts = secrets::of_workspace(context, &store.workspace(workspace).await?).await?;
+    let mask = secrets::mask_of(texts).await.map(Arc::new);
     let mut last_read = None;
     for (id, previous) in states {
         let after = match last_read.take() {

@@ -243,6 +243,9 @@ fn log(synced: &SyncReport) {
     for workspace in &synced.adopted {
         tracing::info!(%workspace, "adopted by the config file");
     }
+    for (workspace, earlier) in &synced.replaced {
+        tracing::info!(%workspace, "the removed workspace of this name is now called {earlier}");
+    }
     for (workspace, resources) in &synced.returned {
         tracing::warn!(%workspace, "returned to the configuration with {resources}");
     }

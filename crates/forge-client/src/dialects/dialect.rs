@@ -99,6 +99,11 @@ pub(crate) trait Dialect: Debug + Sync {
     /// Whether the repository's document says that it is not public.
     fn is_private(&self, repository: &Value) -> bool;
 
+    /// Whether anyone can read the pull requests of a repository whose document calls it private.
+    async fn has_public_pull_requests(&self, _client: &Client) -> Result<bool, Error> {
+        Ok(false)
+    }
+
     /// Whether the user's role can set statuses, by the repository's document. `None` if it does not say.
     fn can_report(&self, repository: &Value) -> Option<bool>;
 

@@ -14,7 +14,7 @@ use crate::client::{Client, Page, Paging};
 use crate::documents::{Comment, Contributors, PullRequest, RecentPipelines, Status};
 use crate::error::{Error, or_absent};
 use crate::reviews::Review;
-use crate::transport::Response;
+use crate::transport::{Request, Response};
 
 #[derive(Debug)]
 pub(super) struct Gitea;
@@ -119,6 +119,16 @@ impl Dialect for Gitea {
     /// `internal` marks a repository that is not private itself, but whose owner is.
     fn is_private(&self, repository: &Value) -> bool {
         repository["private"] == true || repository["internal"] == true
+    }
+
+    /// No document shows the setting "Anonymous Read". With it, `/pulls` still refuses a reader who may not see the code.
+    async fn has_public_pull_requests(&self, client: &Client) -> Result<bool, Error> {
+        match client.send(Request::Anonymous, "/issues?type=pulls&limit=1").await {
+            // A proxy can answer with a page for signing in.
+            Ok(response) => Ok(response.json::<Vec<Value>>().is_ok()),
+            Err(error) if error.is_permanent() => Ok(false),
+            Err(error) => Err(error),
+        }
     }
 
     fn can_report(&self, repository: &Value) -> Option<bool> {

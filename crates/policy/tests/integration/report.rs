@@ -153,6 +153,7 @@ fn request(dir: &Path) -> CheckRequest {
     );
     fs::write(dir.join("plan.json"), json!({"resource_changes": [1, 2]}).to_string()).unwrap();
     CheckRequest {
+        secrets: Vec::new(),
         format: REQUEST_FORMAT,
         plan_json: dir.join("plan.json"),
         run: json!({"created_by": "operator"}),

@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 
 use lifecycle::id::RunId;
+use mask::Mask;
 use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::RngSeed;
 use review::{Maskable, PlanDiff, stored_diff};
-use runner::Mask;
 use serde_json::{Value, json};
 use watcher_rules::comment::{Comment, Details, Row};
 use watcher_rules::{Entry, Followed, Progress};

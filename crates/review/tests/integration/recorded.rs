@@ -61,7 +61,7 @@ fn stored_diffs_change_only_with_their_format() {
     let found = (stored_diff::FORMAT, hex::encode(&all.finalize()[..8]));
     assert_eq!(
         found,
-        (4, "9f0fd3eae5ccdecc".to_owned()),
+        (5, "acc36a095ba9b6e2".to_owned()),
         "increase `stored_diff::FORMAT`, unless only the recordings changed"
     );
 }

@@ -143,15 +143,16 @@ fn resource_of_a_state_has_no_secret() {
     let resource = |name: &str, instance| json!({ "mode": "managed", "type": "t", "name": name, "instances": [instance] });
     let resources = [resource("marked", marked), resource("copy", copy)];
     let state = json!({ "version": 4, "terraform_version": "1.11.4", "resources": resources }).to_string();
-    let find = |text: &str| Vec::from_iter((text == "471100").then_some(0..text.len()));
+    let secrets = ["471100".to_owned()].into();
 
-    let shown = State::parse(state.as_bytes()).unwrap().resource("t.copy[\"a\"]", &find).unwrap();
+    let shown = State::parse(state.as_bytes()).unwrap().resource("t.copy[\"a\"]", &secrets).unwrap();
 
     let expected = json!({ "code": "(sensitive value)", "http_tokens": "required", "size": 3, "url": "db://(sensitive value)" });
     assert_eq!(shown.values, expected);
     assert_eq!((shown.lines[2].text.as_str(), shown.status.as_deref()), ("size = 3", Some("tainted")));
-    let why_not =
-        |state: &str, address| State::parse(state.as_bytes()).unwrap().resource(address, &find).unwrap_err();
+    let why_not = |state: &str, address| {
+        State::parse(state.as_bytes()).unwrap().resource(address, &secrets).unwrap_err()
+    };
     assert_eq!(why_not(&state, "t.copy"), NotShown::Absent);
     assert_eq!(why_not(&state.replace("1.11.4", "1.5.7"), "t.marked"), NotShown::Unmarked);
 }

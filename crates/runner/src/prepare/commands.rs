@@ -13,8 +13,9 @@ use crate::job::{Plan, Setup};
 use crate::refresh;
 use crate::run_dir::RunDir;
 use crate::run_files::write_private_text;
+use crate::secret_files;
 use crate::stage_settings::{Options, StageSettings};
-use crate::steps::INIT;
+use crate::steps::{INIT, READ_INPUTS};
 use crate::terraform::is_at_least;
 
 /// Turns the workspace's settings into arguments. Backend values go into a file, because command lines are public.
@@ -148,6 +149,18 @@ impl Commands<'_> {
             steps.push(Step { stdout: Stdout::File(run_dir.provider_schemas()), ..schemas });
         }
         steps
+    }
+
+    /// The step that finds the secrets among the plan's inputs. `round` counts them, because a hook can change the inputs.
+    pub(super) fn read_inputs(&self, program: &Path, round: usize) -> Result<Step, StageError> {
+        let mut step = self.command(Subcommand::Plan, &[]);
+        step.arguments.splice(..1, [READ_INPUTS.to_owned()]);
+        Ok(Step {
+            name: format!("{READ_INPUTS} ({round})"),
+            program: program.to_owned(),
+            stdout: Stdout::File(secret_files::prepare_inputs(self.run_dir, round)?),
+            ..step
+        })
     }
 
     pub(super) fn show(&self) -> Step {

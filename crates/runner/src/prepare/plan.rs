@@ -147,7 +147,7 @@ fn terraform_steps(
     // These commands need little memory, and spend a fifth of their time on collecting it.
     downloads.entry("GOGC".to_owned()).or_insert_with(|| "400".to_owned());
     let hooks = Hooks { runner, run_dir, place, stages };
-    let mut steps = Vec::new();
+    let mut steps = vec![confined(commands.read_inputs(runner.program(), 1)?)];
     let mut init = commands.init();
     let is_cached = providers.is_some();
     if let Some(providers) = providers {
@@ -181,6 +181,9 @@ fn terraform_steps(
     if !plan.bypasses_queue {
         let version = stages.terraform().version.unwrap_or_default();
         steps.extend(super::key_variables::check(runner, stages, &version).map(confined));
+    }
+    if stages.may_replace_providers() || stages.options.unit.is_some() {
+        steps.push(confined(commands.read_inputs(runner.program(), 2)?));
     }
     for mut step in commands.plan(plan) {
         if step.name == SHOW && plans_with_cached {

@@ -107,6 +107,7 @@ pub(super) async fn begin_stage(
 async fn private_paths(runner: &Runner, job: &JobSpec) -> Result<Vec<PathBuf>, StageError> {
     let mut paths = runner.private_paths().await?;
     paths.extend(job.daemon_paths.iter().filter_map(DaemonPath::on_this_machine));
+    paths.extend(crate::neighbours::private_paths(&job.agent_dirs, &runner.data_dir));
     Ok(paths)
 }
 

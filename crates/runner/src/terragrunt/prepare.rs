@@ -116,7 +116,7 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
         .flat_map(|outputs| outputs.parse().into_values())
         .filter(|output| output["sensitive"] == true);
     let mut secrets = Vec::new();
-    sensitive.for_each(|output| crate::mask::leaves(&output["value"], &mut secrets));
+    sensitive.for_each(|output| mask::leaves(&output["value"], &mut secrets));
     Ok(write_private(&request.result, &Prepared { root: relative, secrets })?)
 }
 

@@ -14,13 +14,14 @@ use crate::checkouts::Base;
 use crate::ended::Ended;
 use crate::hook_reports;
 use crate::log::Log;
-use crate::mask::Mask;
+use crate::plan_inputs::PlanInputs;
 use crate::printed_state;
 use crate::run_dir::RunDir;
 use crate::run_files::{create_directory, open_optional, open_required, read_bytes, write_private};
 use crate::secret_files;
 use crate::state_files::{BACKEND_RECORD, local_states};
 use crate::workdir::Workdir;
+use mask::Mask;
 
 /// How a job ended. It is stored, so later releases must be able to read it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -81,6 +82,7 @@ enum Output {
     PulledState,
     PrintedState,
     Secrets,
+    StatesRead,
     HookReports,
     Upgrade,
 }
@@ -99,6 +101,7 @@ impl Output {
             Self::PrintedState => run_dir.printed_state(),
             Self::PulledState => run_dir.pulled_state(),
             Self::Secrets => run_dir.secrets().join(secret_files::FROM_AGENT),
+            Self::StatesRead => run_dir.secrets().join(secret_files::INPUTS_FROM_AGENT),
             Self::Upgrade => run_dir.upgrade_report(),
             Self::HookReports => run_dir.received_reports(),
         }
@@ -192,6 +195,9 @@ impl Executed {
                     .insert(Output::Secrets, add(Outgoing::Bytes(json.into()), &run_dir.secrets())?);
             }
         }
+        if let Some(json) = states_read(run_dir).filter(|_| stage == Stage::Plan) {
+            result.outputs.insert(Output::StatesRead, add(Outgoing::Bytes(json.into()), &run_dir.secrets())?);
+        }
         for output in outputs.iter().chain((stage == Stage::Plan).then_some(&Output::Upgrade)) {
             let path = output.path(run_dir);
             if let Some(file) = open_optional(&path)? {
@@ -253,8 +259,14 @@ fn secrets_in_plan(run_dir: &RunDir) -> Result<Option<String>, StageError> {
         return Ok(None);
     }
     let plan = read_bytes(&run_dir.plan_json())?.unwrap_or_default();
-    let texts = Mask::occurring(texts, &plan)?;
+    let texts = Mask::occurring(texts, &plan).map_err(|error| StageError::Permanent(error.to_string()))?;
     Ok(Some(serde_json::Value::from(texts).to_string()))
+}
+
+/// Only the daemon knows which outputs of those states are sensitive.
+fn states_read(run_dir: &RunDir) -> Option<String> {
+    let inputs = PlanInputs { states: secret_files::states_read(run_dir), secrets: Vec::new() };
+    serde_json::to_string(&inputs).ok().filter(|_| !inputs.states.is_empty())
 }
 
 /// Returns the working directory's original and current paths. They differ if a failed delivery released the directory.

@@ -91,7 +91,7 @@ pub fn secret_texts(value: &str) -> Vec<String> {
     }
     // The mask splits a JSON text itself, and so restores a public value that is also a secret.
     if let Ok(document) = serde_json::from_str(&source) {
-        let public = crate::mask::public_leaves(&document);
+        let public = mask::public_leaves(&document);
         texts.retain(|text| !public.contains(text));
     }
     texts.push(source);
@@ -124,4 +124,16 @@ fn collect_leaves(expression: &Expression<'_>, source: &str, texts: &mut Vec<Str
         }
     };
     parts.into_iter().filter(|part| !collect_leaves(part, source, texts)).count() == 0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn public_fields_of_a_credential_are_no_secrets() {
+        let key = serde_json::json!({ "type": "service_account", "project_id": "acme-prod", "private_key": "0123abcd" });
+        let mask = mask::Mask::of(&secret_texts(&Value::from(key.to_string()).to_string())).unwrap();
+        assert!(mask.is_in("0123abcd") && !mask.is_in("acme-prod"));
+    }
 }

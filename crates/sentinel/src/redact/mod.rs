@@ -3,40 +3,31 @@
 //! A policy can print any input, so its output is searched for sensitive parameters and for plan values marked by
 //! `after_sensitive` and similar fields.
 //!
-//! - Strings are masked at any level of quoting: Sentinel literals, JSON and nested JSON.
-//! - Each line of a multiline secret is also masked, because policies often split text. Short lines are not, because
-//!   they would match too often. For the same reason, a secret under four bytes is masked only as a whole value.
-//! - An ordinary word, such as `postgres`, is not masked inside another word or an address.
+//! - Strings are found as in logs and reviews, by the `mask` crate.
 //! - Numbers are masked in each format that policies use.
 //! - Keys of a sensitive map are masked unless they look like attribute names, which messages need.
 //! - If a message truncates a secret, the remaining prefix is masked.
 //!
-//! Derived values, such as substrings, case conversions and base64, are not detected. Masking prevents accidental
+//! Derived values, such as substrings and case conversions, are not detected. Masking prevents accidental
 //! leaks; it does not stop a malicious policy.
 
-mod patterns;
-mod spelling;
+mod numbers;
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
-use text::word;
+use mask::Mask;
 
-use self::patterns::{Patterns, parts, replace};
-use self::spelling::{other_spellings, quoted, quoted_as_json, without_backslashes};
+use self::numbers::other_spellings;
+use crate::data::show::TRUNCATION_MARKER;
 use crate::data::{Data, Key, show};
 
 /// The replacement for a masked value.
 pub const MASK: &str = "(sensitive value)";
 
-/// Shorter secrets are masked only as a whole value.
-const MIN_SECRET_LENGTH: usize = 4;
-
 /// Shorter prefixes of truncated secrets are not masked, because they would match ordinary words.
 const MIN_PREFIX_LENGTH: usize = 8;
-
-/// Shorter lines of a secret are not masked individually.
-const MIN_LINE_LENGTH: usize = 8;
 
 /// Shorter keys of a sensitive map are not masked.
 const MIN_KEY_LENGTH: usize = 8;
@@ -47,40 +38,23 @@ pub(crate) fn is_secret_key(key: &str) -> bool {
 }
 
 /// A set of strings to mask. Cheap to clone.
-#[derive(Debug, Clone, Default)]
+#[derive(Clone, Default)]
 pub struct Secrets {
-    /// The original secrets, longest first.
-    texts: Arc<[String]>,
-    verbatim: Patterns,
-    /// Patterns matched against text with its backslashes removed.
-    bare: Patterns,
+    texts: Arc<BTreeSet<String>>,
+    mask: Option<Arc<Mask>>,
+}
+
+impl std::fmt::Debug for Secrets {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Secrets").finish_non_exhaustive()
+    }
 }
 
 impl Secrets {
     /// Creates a set of secrets, ignoring empty strings.
     pub fn new(texts: impl IntoIterator<Item = String>) -> Secrets {
-        let mut texts: Vec<String> = texts.into_iter().filter(|text| !text.is_empty()).collect();
-        texts.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
-        texts.dedup();
-        let mut verbatim = Vec::new();
-        let mut bare = Vec::new();
-        for part in texts.iter().flat_map(|text| parts(text)) {
-            verbatim.push(part.to_owned());
-            // Quoting again only adds backslashes, except for DEL, which JSON does not escape.
-            let json = quoted_as_json(part);
-            for once in [quoted(part), quoted(&json), json] {
-                let left = without_backslashes(&once).text;
-                if left.len() >= MIN_SECRET_LENGTH {
-                    bare.push(left);
-                } else {
-                    // The remainder would match too often, so support only two levels of quoting.
-                    verbatim.extend([quoted(&once), once]);
-                }
-            }
-        }
-        let verbatim = Patterns::new(verbatim, None);
-        let bare = Patterns::new(bare, Some(&verbatim));
-        Secrets { texts: texts.into(), verbatim, bare }
+        let texts: BTreeSet<String> = texts.into_iter().filter(|text| !text.is_empty()).collect();
+        Secrets { mask: Mask::of(&texts).map(Arc::new), texts: texts.into() }
     }
 
     /// Appends the secrets in fully sensitive `data` to `texts`: its values, and keys that do not look like attribute
@@ -111,39 +85,24 @@ impl Secrets {
 
     /// Masks the secrets in a text.
     pub fn mask(&self, text: &str) -> String {
-        self.mask_found(text, Patterns::find)
+        replace(text, self.mask.iter().flat_map(|mask| mask.find_in_value(text)).collect())
     }
 
     /// Masks complete and truncated secrets in a message.
     pub(crate) fn mask_message(&self, text: &str) -> String {
-        self.mask_found(text, |patterns, text| {
-            let mut found = patterns.find(text);
-            found.extend(patterns.find_truncated(text));
-            found
-        })
-    }
-
-    fn mask_found(&self, text: &str, find: impl Fn(&Patterns, &str) -> Vec<Range<usize>>) -> String {
-        if self.texts.is_empty() {
-            return text.to_owned();
+        let Some(mask) = &self.mask else { return text.to_owned() };
+        let mut found = mask.find_in_value(text);
+        for (cut, _) in text.match_indices(TRUNCATION_MARKER) {
+            // The cut can be inside an escape.
+            let end = text[..cut].trim_end_matches('\\').len();
+            let length = mask.cut_off(&text.as_bytes()[end.saturating_sub(mask.margin())..end]);
+            found.extend((length >= MIN_PREFIX_LENGTH).then_some(end - length..end));
         }
-        let mut found = find(&self.verbatim, text);
-        if text.contains('\\') {
-            let bare = without_backslashes(text);
-            found.extend(find(&self.bare, &bare.text).into_iter().map(|range| bare.origin(range)));
-        }
-        let bytes = text.as_bytes();
-        found.retain(|range| !word::is_ordinary(&bytes[range.clone()]) || word::is_value(bytes, range));
-        found.sort_by_key(|range| range.start);
-        let masked = replace(text, &found);
-        let lines = masked.split('\n').map(|line| if self.is_secret(line) { MASK } else { line });
-        lines.collect::<Vec<_>>().join("\n")
+        replace(text, found)
     }
 
     fn is_secret(&self, text: &str) -> bool {
-        self.texts
-            .binary_search_by(|known| text.len().cmp(&known.len()).then_with(|| known.as_str().cmp(text)))
-            .is_ok()
+        self.texts.contains(text)
     }
 
     /// Masks the secrets in data.
@@ -169,6 +128,21 @@ impl Secrets {
             other => other.clone(),
         }
     }
+}
+
+/// Masks `ranges`. Overlapping ranges share one mask.
+fn replace(text: &str, mut ranges: Vec<Range<usize>>) -> String {
+    ranges.sort_by_key(|range| range.start);
+    let mut masked = String::with_capacity(text.len());
+    let mut done = 0;
+    for range in ranges {
+        let start = text.floor_char_boundary(range.start);
+        if start >= done {
+            masked.extend([&text[done..start], MASK]);
+        }
+        done = done.max(text.ceil_char_boundary(range.end));
+    }
+    masked + &text[done..]
 }
 
 #[cfg(test)]
@@ -235,15 +209,6 @@ mod tests {
     }
 
     #[test]
-    fn masks_without_automaton() {
-        let mut secrets = secrets(&["hunter2", "hunter", "a\"bc"]);
-        let texts: Vec<String> = ["hunter2", "hunter", "a\"bc"].map(str::to_owned).to_vec();
-        secrets.verbatim = Patterns { texts: texts.clone().into(), automaton: None };
-        secrets.bare = Patterns { texts: texts.into(), automaton: None };
-        assert_eq!(secrets.mask("x hunter2 y a\\\"bc z a\"bc"), format!("x {MASK} y {MASK} z {MASK}"));
-    }
-
-    #[test]
     fn repetitive_secret_is_masked_quickly() {
         let zeros = "A".repeat(100_000);
         let secrets = secrets(&[&zeros, &format!("{zeros}{}", "xyz".repeat(20_000))]);
@@ -280,33 +245,21 @@ mod tests {
     }
 
     fn literal(text: &str) -> String {
-        format!("\"{}\"", quoted(text))
+        let mut quoted = String::new();
+        show::quote(&mut quoted, text);
+        quoted
     }
 
     #[test]
     fn masks_repeatedly_quoted_secret() {
-        for secret in [
-            "hunter2\"x\nline two",
-            "C:\\new\\table",
-            "a\u{1}b\tcé\u{7f}",
-            "\\\"\\\"",
-            "\\\\\\\\",
-            "{\"a\": \"\\n\"}",
-        ] {
-            let secrets = secrets(&[secret]);
+        for secret in ["hunter2\"x\nline two", "C:\\new\\table", "a\u{1}b\tcé\u{7f}"] {
             for quoting in ["l", "j", "jl", "jj", "jjl", "jjj", "ljl"] {
                 let text = quoting.chars().fold(secret.to_owned(), |text, kind| match kind {
                     'l' => literal(&text),
                     _ => json(&text),
                 });
-                let masked = secrets.mask(&format!("x{text}y"));
-                // Only two levels of quoting are guaranteed for a secret that is mostly backslashes.
-                if quoting.len() <= 2 || without_backslashes(secret).text.len() >= MIN_SECRET_LENGTH {
-                    let around = masked.split(MASK).collect::<Vec<_>>();
-                    assert_eq!(around.len(), 2, "{quoting} {text} {masked}");
-                    let quotes = |part: &str| part.trim_matches(['\\', '"']).to_owned();
-                    assert_eq!((quotes(around[0]), quotes(around[1])), ("x".into(), "y".into()), "{masked}");
-                }
+                let masked = secrets(&[secret]).mask(&format!("x{text}y"));
+                assert_eq!(masked.replace(['\\', '"'], ""), format!("x{MASK}y"), "{quoting} {text}");
             }
         }
     }
@@ -383,21 +336,5 @@ mod tests {
         let data = Data::map([(Key::Int(77), Data::Int(1)), (Key::from("a77"), Data::Int(2))]);
         let masked = secrets(&["77"]).mask_data(&data);
         assert_eq!(masked, Data::map([(Key::from(MASK), Data::Int(1)), (Key::from("a77"), Data::Int(2))]));
-    }
-
-    proptest::proptest! {
-        #[test]
-        fn arbitrary_quoted_secrets_are_masked(secret in "[a-n\\\\\"\n\té]{6,12}", before in "[a-n\\\\\"\n]{0,4}", after in "[a-n\\\\\"\n]{0,4}", quoting in proptest::collection::vec(proptest::bool::ANY, 0..4)) {
-            let text = quoting.iter().fold(format!("{before}{secret}{after}"), |text, as_json| if *as_json { json(&text) } else { literal(&text) });
-            let mask = secrets(&[&secret]);
-            proptest::prop_assume!(without_backslashes(&secret).text.len() >= MIN_SECRET_LENGTH);
-            proptest::prop_assert!(mask.mask(&text).contains(MASK), "{secret:?} in {text:?}");
-            // Only backslashes and the surrounding text remain.
-            let left: String = mask.mask(&text).split(MASK).collect();
-            let around = without_backslashes(&quoted(&format!("{before}{after}"))).text;
-            let bare = without_backslashes(&left).text;
-            let bare = bare.replace('\n', "n").replace('\t', "t");
-            proptest::prop_assert!(bare.len() <= around.len() + 2 * quoting.len(), "{left:?} of {text:?}");
-        }
     }
 }

@@ -12,7 +12,7 @@ use crate::Error;
 type Step = (i64, &'static str, &'static str);
 
 /// The SQLite migrations, in order. Never edit a released one.
-pub(super) const SQLITE: [Step; 44] = [
+pub(super) const SQLITE: [Step; 45] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -57,6 +57,7 @@ pub(super) const SQLITE: [Step; 44] = [
     (42, "typed results", include_str!("../../migrations/0042_typed_results.sql")),
     (43, "uploaders", include_str!("../../migrations/0043_uploaders.sql")),
     (44, "pauses", include_str!("../../migrations/0044_pauses.sql")),
+    (45, "version secrets", include_str!("../../migrations/0045_version_secrets.sql")),
 ];
 
 /// Returns the latest schema version that this release supports.
@@ -66,7 +67,7 @@ pub(crate) fn newest_migration() -> i64 {
 
 /// The PostgreSQL migrations. The first creates the schema that SQLite has at the same version.
 #[cfg(any(test, feature = "postgres"))]
-pub(super) const POSTGRES: [Step; 27] = [
+pub(super) const POSTGRES: [Step; 28] = [
     (18, "schema", include_str!("../../migrations/postgres/0018_schema.sql")),
     (19, "cluster", include_str!("../../migrations/postgres/0019_cluster.sql")),
     (20, "audit", include_str!("../../migrations/postgres/0020_audit.sql")),
@@ -94,6 +95,7 @@ pub(super) const POSTGRES: [Step; 27] = [
     (42, "typed results", include_str!("../../migrations/postgres/0042_typed_results.sql")),
     (43, "uploaders", include_str!("../../migrations/postgres/0043_uploaders.sql")),
     (44, "pauses", include_str!("../../migrations/postgres/0044_pauses.sql")),
+    (45, "version secrets", include_str!("../../migrations/postgres/0045_version_secrets.sql")),
 ];
 
 pub(super) fn migrator(steps: &[Step]) -> Migrator {

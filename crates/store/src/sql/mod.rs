@@ -34,6 +34,7 @@ pub(crate) mod retention;
 pub(crate) mod run_files;
 pub(crate) mod runs;
 pub(crate) mod state_bindings;
+pub(crate) mod state_secrets;
 pub(crate) mod state_uploads;
 pub(crate) mod states;
 pub(crate) mod table;

@@ -165,6 +165,7 @@ impl References {
         if text(row, "backing")? != Some("deleted") {
             self.require(row, "state", digest(row, "digest")?);
             self.require(row, "JSON state", digest(row, "json")?);
+            self.require(row, "masked secrets", digest(row, "secrets")?);
         }
         Ok(())
     }

@@ -48,6 +48,15 @@ pub(crate) async fn other_owner(
     row.map(|row| Record::new(&row)?.parse("id")).transpose()
 }
 
+pub(crate) async fn locations(db: &mut Db) -> Result<Vec<(WorkspaceId, BackendLocation)>, Error> {
+    let select =
+        "SELECT id, backend_fingerprint, backend_parts FROM workspaces WHERE backend_fingerprint IS NOT NULL";
+    Ok(super::readable(&query(select).fetch_all(db).await?, |row| {
+        let record = Record::new(row)?;
+        Ok((record.parse("id")?, location(&record)?))
+    }))
+}
+
 /// The search in the JSON only saves decoding every baseline.
 pub(crate) async fn possible_holders(
     db: &mut Db,

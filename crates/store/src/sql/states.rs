@@ -9,7 +9,7 @@ use crate::db::{Db, Row, Statement, query};
 use crate::record::{NewStateVersion, Page, PageRequest, StateVersion};
 use crate::{Digest, Error, StateMeta};
 
-pub(super) fn read(row: &Row) -> Result<StateVersion, Error> {
+pub(crate) fn read(row: &Row) -> Result<StateVersion, Error> {
     let record = Record::new(row)?;
     Ok(StateVersion {
         id: record.parse("id")?,
@@ -83,6 +83,7 @@ pub(crate) async fn by_ids(db: &mut Db, ids: &[StateVersionId]) -> Result<Vec<St
 }
 
 pub(crate) async fn insert(db: &mut Db, new: &NewStateVersion) -> Result<(), Error> {
+    super::state_secrets::keep_with_current(db, new.workspace).await?;
     query(
         "INSERT INTO state_versions \
          (id, workspace, run, serial, lineage, terraform_version, digest, size, created_at, created_by, json) \

@@ -23,6 +23,7 @@ mod rollout;
 mod run_files;
 mod runs;
 mod state_bindings;
+mod state_secrets;
 mod states;
 mod survey;
 mod tracked;

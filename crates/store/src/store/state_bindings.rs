@@ -28,6 +28,11 @@ impl Records {
         sql::other_owner(&mut self.reader().await?, id, fingerprint).await
     }
 
+    /// The owner of each location.
+    pub async fn backend_locations(&self) -> Result<Vec<(WorkspaceId, BackendLocation)>, Error> {
+        sql::locations(&mut self.reader().await?).await
+    }
+
     /// The owners of locations, other than `id`, whose state has this lineage or an unknown one. May return others too.
     pub async fn possible_holders(
         &self,
@@ -75,19 +80,6 @@ impl Store {
                     WHERE id = $1";
                 query(update).bind(id.to_string()).bind(name).execute(tx.sql()).await?;
                 Ok(())
-            })
-        })
-        .await
-    }
-
-    /// Sets [`StateBinding::secrets`].
-    pub async fn set_state_secrets(&self, id: WorkspaceId, blob: Option<crate::Digest>) -> Result<(), Error> {
-        self.write_in(id, move |tx| {
-            Box::pin(async move {
-                let update =
-                    query("UPDATE workspaces SET state_secrets = $2, had_state_secrets = 1 WHERE id = $1");
-                update.bind(id.to_string()).bind(blob.map(|blob| blob.to_string())).execute(tx.sql()).await?;
-                blob_refs::refresh(tx.sql(), Holder::Workspace, id.to_string()).await
             })
         })
         .await

@@ -39,6 +39,8 @@ pub struct SyncReport {
     pub removed: Vec<(String, Option<Resources>)>,
     /// The removed workspaces that return with resources.
     pub returned: Vec<(String, Resources)>,
+    /// The removed, empty workspaces whose names others take, each with its new name.
+    pub replaced: Vec<(String, String)>,
     /// Old and new names.
     pub renamed: Vec<(String, String)>,
     /// Old and new names of renames that have nothing to move.

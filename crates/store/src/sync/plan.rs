@@ -43,7 +43,9 @@ pub(crate) fn plan<'a>(stored: &'a [Stored], file: &'a FileWorkspaces, surveys: 
     let mut api_names = HashSet::new();
     for (name, block) in &file.blocks {
         let name = name.as_str();
-        let Some(workspace) = moves.get(name).or_else(|| resolver.named.get(name)) else {
+        // The variables and the earlier states of an empty workspace are not for the next user of its name.
+        let is_kept = |named: &&&Stored| !named.is_removed || surveys.resources(named).is_some();
+        let Some(workspace) = moves.get(name).or_else(|| resolver.named.get(name).filter(is_kept)) else {
             let conflict = conflicts.get(name).cloned();
             plan.report.held.extend(conflict.clone().map(|conflict| (name.to_owned(), conflict)));
             plan.inserts.push((name, block, conflict));
@@ -103,6 +105,7 @@ fn report(before: &Stored, after: &Stored, surveys: &Surveys, report: &mut SyncR
     }
     match (before.is_removed, after.is_removed, before.name == after.name) {
         (_, false, false) => report.renamed.push((before.name.clone(), name())),
+        (true, true, false) => report.replaced.push((before.name.clone(), name())),
         (false, true, true) => report.removed.push((name(), after.resources)),
         (true, false, true) => report.returned.extend(surveys.resources(before).map(|found| (name(), found))),
         _ => {}

@@ -69,6 +69,8 @@ pub enum UpgradeStep {
     Uploaders = 19,
     /// Turns flags and doubts into the reasons of pauses.
     Pauses = 20,
+    /// Records the secrets of each state version, and those that a state has from a rollback, its code or another workspace.
+    StateSecrets = 21,
 }
 
 /// In the order in which they are taken. Until all are done, runs and workspaces may be unreadable.

@@ -186,7 +186,7 @@ impl Comment<'_> {
 
     fn footnotes(&self, text: &mut String) {
         if self.withholds_values {
-            *text += "\nValues and messages are left out, because the forge does not say that this repository is private.\n";
+            *text += "\nValues and messages are left out, because this repository's pull requests may be public.\n";
         }
         if self.is_open && self.plans.iter().any(|row| row.takes_commands) {
             *text += "\nComment `signalbox plan` to plan again. Nothing is applied before the merge; afterwards, this comment \

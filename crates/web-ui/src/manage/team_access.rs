@@ -2,7 +2,7 @@
 
 use axum::extract::{Form, Path};
 use axum::response::{Redirect, Response};
-use client::{ACCESS_LEVELS, Client};
+use client::{ACCESS_LEVELS, Client, access_level};
 
 use crate::fields::Submitted;
 use crate::form::{Deletion, Field, FormPage, NEW, edited};
@@ -12,7 +12,8 @@ use crate::workspace_head::{ItemPath, WorkspaceHeader};
 
 fn level(current: &str) -> Field {
     Field::select("access", "Access", current, ACCESS_LEVELS.map(|level| (level, level)))
-        .help("plan can start runs, write can also confirm them and change variables, and admin can also change settings.")
+        .help("read shows runs, and the state with its secrets masked. read-state can also download the state, with its secrets. plan can \
+            also start runs, write can also confirm them and change variables, and admin can also change settings.")
 }
 
 async fn form(user: &CurrentUser, path: &ItemPath) -> Result<(Client, WorkspaceHeader, FormPage)> {
@@ -26,7 +27,7 @@ async fn form(user: &CurrentUser, path: &ItemPath) -> Result<(Client, WorkspaceH
                 warning: "The team's members keep any access that they have through the project or other teams.",
             };
             let title = format!("Access of {}", grant.team);
-            FormPage::new(layout, title, head.link_to_tab(), vec![level(&grant.access.access)])
+            FormPage::new(layout, title, head.link_to_tab(), vec![level(access_level(&grant.access))])
                 .deletion(Some(deletion))
         }
         None => {

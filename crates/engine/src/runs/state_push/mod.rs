@@ -15,6 +15,7 @@ use store::{
     StateStorage, StateUpload, StateVersion, Workspace, check_state, copy_with_serial,
 };
 
+use crate::logs::remembered;
 use crate::{Engine, Refusal};
 
 /// An uploaded state and its options.
@@ -98,6 +99,7 @@ impl Engine {
         let (meta, blob) = self.store_state_blob(push.state, serial, push.lineage.as_deref(), at).await?;
         let consent = self.require_consent_to_push(caller, &current, blob.digest).await?;
         let new = self.new_version(StateVersionId::generate(), workspace, caller, meta, blob);
+        Box::pin(remembered::before_push(&self.context, &new)).await?;
         self.context.store.push_state_version(new, push.force, consent).await.map_err(refused)
     }
 
@@ -149,6 +151,7 @@ impl Engine {
         let (meta, blob) = self.store_state_blob(state, serial, upload.lineage.as_deref(), at).await?;
         let consent = self.require_consent_to_push(user, &current, blob.digest).await?;
         let new = self.new_version(upload.id, upload.workspace, user, meta, blob);
+        Box::pin(remembered::before_push(&self.context, &new)).await?;
         self.context.store.finish_state_upload(new, consent).await.map_err(refused)
     }
 

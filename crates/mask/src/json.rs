@@ -5,8 +5,6 @@
 
 use std::ops::Range;
 
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
 use text::word;
 
 /// What a part of a plan holds.
@@ -93,10 +91,10 @@ impl Part {
 }
 
 /// Finds secrets in the source of a string or a number.
-pub(super) struct Finders<'f> {
-    pub(super) in_value: &'f dyn Fn(&[u8]) -> Vec<Range<usize>>,
+pub(crate) struct Finders<'f> {
+    pub(crate) in_value: &'f dyn Fn(&[u8]) -> Vec<Range<usize>>,
     /// Leaves out ordinary words.
-    pub(super) in_key: &'f dyn Fn(&[u8]) -> Vec<Range<usize>>,
+    pub(crate) in_key: &'f dyn Fn(&[u8]) -> Vec<Range<usize>>,
 }
 
 impl Finders<'_> {
@@ -106,13 +104,13 @@ impl Finders<'_> {
             Part::Path if word::is_attribute_name(source) => Vec::new(),
             Part::Path | Part::Index => (self.in_key)(source),
             Part::Address => in_instance_keys(source, self.in_key),
-            _ => without_encoded_names(source, (self.in_value)(source)),
+            _ => (self.in_value)(source),
         }
     }
 }
 
 /// Masks the characters of strings that hold a secret, and replaces such numbers with `null`, or a string if that is too long. Returns whether there were any.
-pub(super) fn mask(json: &mut [u8], finders: &Finders<'_>) -> bool {
+pub(crate) fn mask(json: &mut [u8], finders: &Finders<'_>) -> bool {
     // Each enclosing object or array, and whether it is an object.
     let (mut enclosing, mut part, mut is_key) = (Vec::new(), Part::Fields, false);
     let (mut at, mut is_masked) = (0, false);
@@ -169,7 +167,7 @@ pub(super) fn mask(json: &mut [u8], finders: &Finders<'_>) -> bool {
 }
 
 /// The secrets between the first and the last quote of an address.
-pub(super) fn in_instance_keys(
+pub(crate) fn in_instance_keys(
     address: &[u8],
     find: &dyn Fn(&[u8]) -> Vec<Range<usize>>,
 ) -> Vec<Range<usize>> {
@@ -177,19 +175,6 @@ pub(super) fn in_instance_keys(
         return Vec::new();
     };
     find(&address[first..last]).into_iter().map(|range| first + range.start..first + range.end).collect()
-}
-
-/// A review decodes base64, so an ordinary word in it is judged by its decoded neighbours.
-pub(super) fn without_encoded_names(source: &[u8], mut ranges: Vec<Range<usize>>) -> Vec<Range<usize>> {
-    if !ranges.is_empty()
-        && let Ok(plain) = BASE64_STANDARD.decode(source)
-    {
-        ranges.retain(|letters| {
-            let bytes = letters.start * 6 / 8..(letters.end * 6).div_ceil(8);
-            !plain.get(bytes.clone()).is_some_and(word::is_ordinary) || word::is_value(&plain, &bytes)
-        });
-    }
-    ranges
 }
 
 /// The length of a string's source up to its closing quote.
@@ -233,9 +218,10 @@ const fn character_length(rest: &[u8]) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine as _;
+    use base64::prelude::BASE64_STANDARD;
     use serde_json::{Value, json};
 
-    use super::*;
     use crate::Mask;
 
     fn masked(secrets: &[&str], plan: &str) -> String {

@@ -1,21 +1,23 @@
 //! The formatting that Terraform inserts between the words of a secret.
 
+use std::ops::Range;
+
 /// The maximum gap between two words. The longest is the resource address that prefixes provisioner output.
-pub(super) const MAX_GAP_BYTES: usize = 512;
+pub(crate) const MAX_GAP_BYTES: usize = 512;
 
 /// The end of the prefix on each line of provisioner output.
 const PROVISIONER_MARKER: &[u8] = b"-exec):";
 
 /// The formatting at an offset.
-pub(super) struct Formatting {
+pub(crate) struct Formatting {
     /// Its length, if there is any.
-    pub(super) length: Option<usize>,
+    pub(crate) length: Option<usize>,
     /// Whether further input could change the result.
-    pub(super) is_unfinished: bool,
+    pub(crate) is_unfinished: bool,
 }
 
 /// Reads the formatting at `at`, which is inside a gap of which `room` bytes remain.
-pub(super) fn formatting(bytes: &[u8], at: usize, room: usize) -> Formatting {
+pub(crate) fn formatting(bytes: &[u8], at: usize, room: usize) -> Formatting {
     let rest = &bytes[at..bytes.len().min(at + room)];
     let reaches_end = rest.len() < room;
     let mut is_unfinished = false;
@@ -28,7 +30,7 @@ pub(super) fn formatting(bytes: &[u8], at: usize, room: usize) -> Formatting {
     }
     // Whitespace, a diff marker, a diagnostic bar or an ANSI colour code.
     let (length, is_cut_off) = match rest {
-        [b' ' | b'\t' | b'\r' | b'\n' | b'+' | b'-' | b'~', ..] => (Some(1), false),
+        [b' ' | b'\t' | b'\r' | b'\n' | 0x0c | b'+' | b'-' | b'~', ..] => (Some(1), false),
         [0xe2, 0x94, 0x82, ..] => (Some(3), false),
         [0x1b, b'[', parameters @ ..] => {
             let end = parameters.iter().position(|byte| !matches!(byte, b'0'..=b'9' | b';'));
@@ -38,4 +40,16 @@ pub(super) fn formatting(bytes: &[u8], at: usize, room: usize) -> Formatting {
         _ => (None, false),
     };
     Formatting { length, is_unfinished: is_unfinished || is_cut_off && reaches_end }
+}
+
+/// Whether only formatting lies between `range` and the line break before it, or the one after it.
+pub(crate) fn is_at_line_break(bytes: &[u8], range: &Range<usize>) -> bool {
+    let steps = |from: usize| {
+        let next = move |at: &usize| Some(at + formatting(bytes, *at, MAX_GAP_BYTES).length?);
+        std::iter::successors(Some(from), next).take_while(move |at| *at < from + MAX_GAP_BYTES)
+    };
+    let earliest = range.start.saturating_sub(MAX_GAP_BYTES);
+    let line = memchr::memrchr(b'\n', &bytes[earliest..range.start]).map(|at| earliest + at + 1);
+    line.is_some_and(|line| steps(line).any(|at| at >= range.start))
+        || steps(range.end).any(|at| bytes.get(at) == Some(&b'\n'))
 }

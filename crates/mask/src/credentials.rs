@@ -171,7 +171,7 @@ pub fn public_leaves(value: &Value) -> BTreeSet<String> {
 }
 
 /// The trimmed lines of `text` that are public wherever they occur in it.
-pub(super) fn public_lines(text: &str) -> BTreeSet<&str> {
+pub(crate) fn public_lines(text: &str) -> BTreeSet<&str> {
     let lines = json_lines(text).or_else(|| kubeconfig_lines(text)).or_else(|| aws_profile_lines(text));
     let (public, secret): (Vec<_>, Vec<_>) =
         lines.into_iter().flatten().partition(|(_, is_public)| *is_public);
@@ -244,7 +244,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::mask::Mask;
+    use crate::Mask;
 
     /// Asserts that `value` is masked as a whole, and which of its parts are masked on their own.
     #[track_caller]
@@ -363,12 +363,5 @@ mod tests {
         let secret = ["aws_secret_access_key = hunter2", "output = continued", "external_id = abc"];
         check(file, &["[default]", "region = eu-west-1"], &secret);
         check("[default]\nregion = eu-west-1\npassword = hunter2", &[], &["region = eu-west-1"]);
-    }
-
-    #[test]
-    fn run_variables_mask_only_their_secrets() {
-        let argument = Value::from(google_key().to_string()).to_string();
-        let mask = Mask::of(&crate::variables::secret_texts(&argument)).unwrap();
-        assert!(mask.is_in("0123abcd") && !mask.is_in("acme-prod"));
     }
 }

@@ -7,13 +7,13 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 /// The byte that joins the words of a pattern.
-pub(super) const GAP: u8 = b' ';
+pub(crate) const GAP: u8 = b' ';
 
 /// A prefix of a pattern.
-pub(super) type State = u32;
+pub(crate) type State = u32;
 
 /// The empty prefix. As a link, it means that there is no such state.
-pub(super) const ROOT: State = 0;
+pub(crate) const ROOT: State = 0;
 
 #[derive(Default)]
 struct Node {
@@ -28,7 +28,7 @@ struct Node {
     before_gap: State,
 }
 
-pub(super) struct Trie {
+pub(crate) struct Trie {
     nodes: Vec<Node>,
     /// The last byte of each state.
     bytes: Vec<u8>,
@@ -38,7 +38,7 @@ pub(super) struct Trie {
 
 impl Trie {
     /// `patterns` must be sorted and distinct, none may be empty, and they must have less than 4 GiB together.
-    pub(super) fn of(patterns: &[Vec<u8>]) -> Self {
+    pub(crate) fn of(patterns: &[Vec<u8>]) -> Self {
         let mut trie = Self { nodes: vec![Node::default()], bytes: vec![0], first: Box::new([ROOT; 256]) };
         // For each node that has no children yet, the patterns that start with it.
         let mut queue = VecDeque::from([patterns]);
@@ -81,7 +81,7 @@ impl Trie {
         &self.nodes[state as usize]
     }
 
-    pub(super) fn child(&self, state: State, byte: u8) -> Option<State> {
+    pub(crate) fn child(&self, state: State, byte: u8) -> Option<State> {
         let Range { start, end } = self.node(state).children;
         let found = if end == start + 1 {
             (self.bytes[start as usize] == byte).then_some(0)
@@ -92,7 +92,7 @@ impl Trie {
     }
 
     /// The longest prefix that is a suffix of `state` followed by `byte`.
-    pub(super) fn next(&self, mut state: State, byte: u8) -> State {
+    pub(crate) fn next(&self, mut state: State, byte: u8) -> State {
         while state != ROOT {
             if let Some(child) = self.child(state, byte) {
                 return child;
@@ -102,30 +102,30 @@ impl Trie {
         self.first[usize::from(byte)]
     }
 
-    pub(super) fn state_of(&self, prefix: &[u8]) -> Option<State> {
+    pub(crate) fn state_of(&self, prefix: &[u8]) -> Option<State> {
         prefix.iter().try_fold(ROOT, |state, byte| self.child(state, *byte))
     }
 
-    pub(super) fn child_count(&self, state: State) -> usize {
+    pub(crate) fn child_count(&self, state: State) -> usize {
         self.node(state).children.len()
     }
 
-    pub(super) fn depth(&self, state: State) -> usize {
+    pub(crate) fn depth(&self, state: State) -> usize {
         self.node(state).depth as usize
     }
 
     /// See [`Node::failure`].
-    pub(super) fn failure(&self, state: State) -> State {
+    pub(crate) fn failure(&self, state: State) -> State {
         self.node(state).failure
     }
 
     /// See [`Node::matched`].
-    pub(super) fn matched(&self, state: State) -> usize {
+    pub(crate) fn matched(&self, state: State) -> usize {
         self.node(state).matched as usize
     }
 
     /// See [`Node::before_gap`].
-    pub(super) fn before_gap(&self, state: State) -> State {
+    pub(crate) fn before_gap(&self, state: State) -> State {
         self.node(state).before_gap
     }
 }

@@ -28,7 +28,7 @@ pub(crate) fn is_public_when_passed(name: &str, value: &str) -> bool {
 /// Whether a passed or exported variable, which no one has called sensitive, is a setting such as `AWS_DEFAULT_OUTPUT=json`.
 pub(crate) fn is_short_setting(name: &str, value: &str) -> bool {
     let name = name.to_ascii_uppercase();
-    value.len() < super::spelling::MIN_SECRET_BYTES
+    value.len() < mask::MIN_SECRET_BYTES
         && !SECRET_WORDS.iter().chain(&["PIN"]).any(|word| name.contains(word))
 }
 

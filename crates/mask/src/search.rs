@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::gap::{MAX_GAP_BYTES, formatting};
-use super::trie::{GAP, ROOT, State, Trie};
+use crate::gap::{MAX_GAP_BYTES, formatting};
+use crate::trie::{GAP, ROOT, State, Trie};
 
 /// The budget for each byte of the text. Ordinary text needs less than one step.
 const STEPS_PER_BYTE: usize = 128;
@@ -16,17 +16,27 @@ const STEPS_PER_BYTE: usize = 128;
 const RESERVE_BYTES: usize = 8 << 10;
 
 /// The result of a search.
-pub(super) struct Matches {
+pub(crate) struct Matches {
     /// The bytes to mask, in order and without overlaps.
-    pub(super) ranges: Vec<Range<usize>>,
+    pub(crate) ranges: Vec<Range<usize>>,
     /// Where the first match starts that further input could complete, or the length of the text.
-    pub(super) unfinished_from: usize,
+    pub(crate) unfinished_from: usize,
     /// The states at which matches ended, or `None` if the budget ran out.
-    pub(super) states: Option<BTreeSet<State>>,
+    pub(crate) states: Option<BTreeSet<State>>,
+}
+
+/// What a match of several words covers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Gaps {
+    /// Only the spaces between them, so that a log keeps its lines, prefixes and colours.
+    Blank,
+    /// Everything between them, so that a secret gets one mask.
+    All,
 }
 
 struct Search<'a> {
     trie: &'a Trie,
+    gaps: Gaps,
     bytes: &'a [u8],
     /// The end of the longest range at each start.
     ranges: BTreeMap<usize, usize>,
@@ -38,9 +48,9 @@ struct Search<'a> {
 }
 
 /// `reach` is the maximum length of a match of several words.
-pub(super) fn search(trie: &Trie, bytes: &[u8], reach: usize) -> Matches {
+pub(crate) fn search(trie: &Trie, bytes: &[u8], reach: usize, gaps: Gaps) -> Matches {
     let (ranges, states) = (BTreeMap::new(), BTreeSet::new());
-    let mut search = Search { trie, bytes, ranges, states, steps: 0, budget: 0, is_unfinished: false };
+    let mut search = Search { trie, gaps, bytes, ranges, states, steps: 0, budget: 0, is_unfinished: false };
     let (mut state, mut unfinished_from, mut is_exact) = (ROOT, bytes.len(), true);
     for (end, &byte) in (1..).zip(bytes) {
         state = if byte == GAP { ROOT } else { trie.next(state, byte) };
@@ -115,14 +125,15 @@ impl Search<'_> {
             self.is_unfinished |= next.is_unfinished;
             self.steps += next.length.unwrap_or(1);
             let Some(length) = next.length.filter(|length| at + length - end < MAX_GAP_BYTES) else { break };
-            is_blank &= self.bytes[at] == b' ' && length == 1;
+            // A URL has `+` for a space.
+            is_blank &= matches!(self.bytes[at], b' ' | b'+') && length == 1;
             at += length;
             let (words, are_all) = self.words_at(gap, at);
             for (word, word_end) in words.into_iter().filter(|(word, _)| seen.insert(*word)) {
                 let is_whole = self.is_whole(word);
                 self.states.extend(is_whole.then_some(word));
                 if self.follow(word, word_end) || is_whole {
-                    self.add(if is_blank { end } else { at }..word_end);
+                    self.add(if is_blank || self.gaps == Gaps::All { end } else { at }..word_end);
                     is_found = true;
                 }
             }
@@ -161,7 +172,7 @@ impl Search<'_> {
 }
 
 /// Joins the ranges that overlap or touch. They must be in the order of their starts.
-pub(super) fn merged(ranges: impl IntoIterator<Item = Range<usize>>) -> Vec<Range<usize>> {
+pub(crate) fn merged(ranges: impl IntoIterator<Item = Range<usize>>) -> Vec<Range<usize>> {
     let mut all: Vec<Range<usize>> = Vec::new();
     for Range { start, end } in ranges {
         match all.last_mut().filter(|last| last.end >= start) {

@@ -1,0 +1,10 @@
+-- The blob with the secrets that a version may hold. It is set when the version stops being current.
+ALTER TABLE state_versions ADD COLUMN secrets TEXT;
+-- Whether it may hold others. Step 21 finds them, if the plan that wrote the version is left.
+ALTER TABLE state_versions ADD COLUMN has_unknown_secrets INTEGER NOT NULL DEFAULT 0;
+
+UPDATE state_versions SET has_unknown_secrets = 1
+WHERE workspace IN (SELECT id FROM workspaces WHERE had_state_secrets = 1)
+AND seq < (SELECT max(newer.seq) FROM state_versions newer WHERE newer.workspace = state_versions.workspace);
+
+INSERT INTO upgrades_due SELECT 21 WHERE EXISTS (SELECT 1 FROM workspaces);
