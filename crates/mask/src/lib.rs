@@ -30,7 +30,7 @@ pub use credentials::{leaves, public_leaves};
 pub use parts::MIN_SECRET_BYTES;
 use parts::MIN_WORD_BYTES;
 use pattern::{MAX_LETTER_BYTES, fragments, longest_match, longest_source, patterns};
-use readings::Reading;
+use readings::{Least, Reading};
 use search::{Gaps, merged, search};
 use trie::{GAP, Trie};
 use unescape::Unescaped;
@@ -52,8 +52,7 @@ struct Tries {
     others: Trie,
     /// Those that count only at a line break in a log. A diff, or another resource's output, can part the lines of a wrapped secret.
     fragments: Option<Trie>,
-    /// The length of the shortest pattern.
-    shortest: usize,
+    least: Least,
     /// The maximum length of a match of several words.
     reach: usize,
 }
@@ -112,7 +111,7 @@ impl Mask {
         let [Ok(patterns), Ok(fragments)] = [patterns, fragments].map(|of| all_patterns(&texts, of)) else {
             return Some(Self { tries: None, longest: 1 });
         };
-        let shortest = patterns.iter().map(Vec::len).min()?;
+        let least = Least::of(&patterns)?;
         let reach = reach(&patterns);
         let (words, others): (Vec<_>, Vec<_>) = patterns
             .into_iter()
@@ -122,7 +121,7 @@ impl Mask {
         let longest = longest + if fragments.is_empty() { 0 } else { gap::MAX_GAP_BYTES };
         let [words, fragments] = [words, fragments].map(|all| (!all.is_empty()).then(|| Trie::of(&all)));
         Some(Self {
-            tries: Some(Tries { words, others: Trie::of(&others), fragments, shortest, reach }),
+            tries: Some(Tries { words, others: Trie::of(&others), fragments, least, reach }),
             longest,
         })
     }
@@ -130,12 +129,12 @@ impl Mask {
     /// Returns those of `texts` that occur anywhere in `bytes`, in one search.
     pub fn occurring(mut texts: Vec<String>, bytes: &[u8]) -> Result<Vec<String>, TooLarge> {
         let all = all_patterns(&texts.iter().collect(), patterns)?;
-        let Some(shortest) = all.iter().map(Vec::len).min() else { return Ok(Vec::new()) };
+        let Some(least) = Least::of(&all) else { return Ok(Vec::new()) };
         let trie = Trie::of(&all);
         let reach = reach(&all);
         let mut found = BTreeSet::new();
         let mut is_exact = true;
-        readings::each(bytes, shortest, &mut |reading| {
+        readings::each(bytes, least, &mut |reading| {
             let ends = search(&trie, reading.bytes, reach, Gaps::All).states;
             is_exact &= ends.is_some();
             // A match also contains the patterns that are its suffixes.
@@ -167,9 +166,10 @@ impl Mask {
             return ends.scan(0, |start, end| Some(std::mem::replace(start, end + 1)..end)).collect();
         };
         let mut ranges = Vec::new();
-        readings::each(bytes, tries.shortest, &mut |reading| {
-            ranges.extend(tries.find(reading, kind).map(reading.source).filter(|range| !range.is_empty()));
-        });
+        readings::each(bytes, tries.least, &mut |reading| tries.find(reading, kind, &mut ranges));
+        if ranges.len() < 2 {
+            return ranges;
+        }
         ranges.sort_by_key(|range| range.start);
         merged(ranges)
     }
@@ -234,22 +234,27 @@ impl Mask {
 }
 
 impl Tries {
-    fn find(&self, reading: &Reading<'_>, kind: Kind) -> impl Iterator<Item = Range<usize>> {
-        let Reading { bytes, depth, .. } = *reading;
+    /// Adds the matches in one reading, as ranges of its source.
+    fn find(&self, reading: &Reading<'_>, kind: Kind, found: &mut Vec<Range<usize>>) {
+        let Reading { bytes, depth, source } = *reading;
         let gaps = if kind == Kind::Log { Gaps::Blank } else { Gaps::All };
-        let is_value = move |range: &Range<usize>| match range.len() {
-            // Any word is base64 of something, which can be this short by chance.
-            ..MIN_WORD_BYTES => depth == 0 && word::is_whole_value(bytes, range),
-            _ => word::is_value(bytes, range),
+        let mut add = |trie: &Trie, counts: &dyn Fn(&Range<usize>) -> bool| {
+            // Nothing starts in most of a plan's strings, and a search is costly to set up.
+            if trie.first_candidate(bytes) + 1 < bytes.len() || self.least.has_single_bytes() {
+                let ranges = search(trie, bytes, self.reach, gaps).ranges.into_iter().filter(counts);
+                found.extend(ranges.map(source).filter(|range| !range.is_empty()));
+            }
         };
-        let is_fragment = move |range: &Range<usize>| {
-            range.len() >= MIN_SECRET_BYTES && gap::is_at_line_break(bytes, range)
-        };
-        let find = |trie: Option<&Trie>| {
-            trie.map(|trie| search(trie, bytes, self.reach, gaps).ranges).unwrap_or_default().into_iter()
-        };
-        find(Some(&self.others))
-            .chain(find(self.words.as_ref().filter(|_| kind != Kind::Key)).filter(is_value))
-            .chain(find(self.fragments.as_ref().filter(|_| kind == Kind::Log)).filter(is_fragment))
+        add(&self.others, &|_| true);
+        if let Some(words) = self.words.as_ref().filter(|_| kind != Kind::Key) {
+            add(words, &|range| match range.len() {
+                // Any word is base64 of something, which can hold so short a secret by chance.
+                ..MIN_WORD_BYTES => depth == 0 && word::is_whole_value(bytes, range),
+                _ => word::is_value(bytes, range),
+            });
+        }
+        if let Some(fragments) = self.fragments.as_ref().filter(|_| kind == Kind::Log) {
+            add(fragments, &|range| range.len() >= MIN_SECRET_BYTES && gap::is_at_line_break(bytes, range));
+        }
     }
 }

@@ -52,7 +52,19 @@ pub(crate) fn search(trie: &Trie, bytes: &[u8], reach: usize, gaps: Gaps) -> Mat
     let (ranges, states) = (BTreeMap::new(), BTreeSet::new());
     let mut search = Search { trie, gaps, bytes, ranges, states, steps: 0, budget: 0, is_unfinished: false };
     let (mut state, mut unfinished_from, mut is_exact) = (ROOT, bytes.len(), true);
-    for (end, &byte) in (1..).zip(bytes) {
+    let mut end = 0;
+    while end < bytes.len() {
+        // Most of a text starts no match, and is skipped.
+        if trie.depth(state) <= 1 {
+            let from = end - trie.depth(state);
+            let candidate = from + trie.first_candidate(&bytes[from..]);
+            if candidate >= end {
+                state = ROOT;
+                end = candidate;
+            }
+        }
+        let byte = bytes[end];
+        end += 1;
         state = if byte == GAP { ROOT } else { trie.next(state, byte) };
         if state == ROOT {
             continue;

@@ -34,12 +34,26 @@ pub(crate) struct Trie {
     bytes: Vec<u8>,
     /// The root's children by byte, because most of a text starts no pattern.
     first: Box<[State; 256]>,
+    /// For each first byte, a bit for each byte that can follow it in a match.
+    second: Box<[[u64; 4]; 256]>,
 }
 
 impl Trie {
     /// `patterns` must be sorted and distinct, none may be empty, and they must have less than 4 GiB together.
     pub(crate) fn of(patterns: &[Vec<u8>]) -> Self {
-        let mut trie = Self { nodes: vec![Node::default()], bytes: vec![0], first: Box::new([ROOT; 256]) };
+        let mut trie = Self {
+            nodes: vec![Node::default()],
+            bytes: vec![0],
+            first: Box::new([ROOT; 256]),
+            second: Box::new([[0; 4]; 256]),
+        };
+        for pattern in patterns {
+            let bits = &mut trie.second[usize::from(pattern[0])];
+            match pattern.get(1) {
+                None | Some(&GAP) => *bits = [u64::MAX; 4],
+                Some(second) => bits[usize::from(second / 64)] |= 1 << (second % 64),
+            }
+        }
         // For each node that has no children yet, the patterns that start with it.
         let mut queue = VecDeque::from([patterns]);
         let (mut state, mut unused) = (ROOT, ROOT + 1);
@@ -100,6 +114,14 @@ impl Trie {
             state = self.failure(state);
         }
         self.first[usize::from(byte)]
+    }
+
+    /// The first offset at which a match may start. That is the last byte at the latest.
+    pub(crate) fn first_candidate(&self, bytes: &[u8]) -> usize {
+        let may_start = |[first, second]: &[u8; 2]| {
+            self.second[usize::from(*first)][usize::from(second / 64)] & 1 << (second % 64) != 0
+        };
+        bytes.array_windows().position(may_start).unwrap_or(bytes.len().saturating_sub(1))
     }
 
     pub(crate) fn state_of(&self, prefix: &[u8]) -> Option<State> {

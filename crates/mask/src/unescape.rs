@@ -5,9 +5,6 @@
 
 use std::ops::Range;
 
-/// The length of a surrogate pair, which is the longest escape.
-const MAX_ESCAPE_BYTES: usize = 12;
-
 /// A text without its escapes.
 pub(crate) struct Unescaped {
     pub(crate) bytes: Vec<u8>,
@@ -21,10 +18,10 @@ impl Unescaped {
         let mut read = source.iter().position(starts_escape)?;
         let mut text = Self { bytes: Vec::with_capacity(source.len()), anchors: Vec::new() };
         text.bytes.extend_from_slice(&source[..read]);
-        // How many more bytes could complete an escape.
-        let mut pending = 0;
+        // Whether the output may end in the start of an escape.
+        let mut is_pending = false;
         while let Some(byte) = source.get(read) {
-            if pending == 0 && !starts_escape(byte) {
+            if !is_pending && !starts_escape(byte) {
                 let rest = &source[read..];
                 let plain = rest.iter().position(starts_escape).unwrap_or(rest.len());
                 text.bytes.extend_from_slice(&rest[..plain]);
@@ -33,10 +30,9 @@ impl Unescaped {
             }
             text.bytes.push(*byte);
             read += 1;
-            pending = if starts_escape(byte) { MAX_ESCAPE_BYTES } else { pending - 1 };
-            while text.replace_last_escape(read) {
-                pending = MAX_ESCAPE_BYTES;
-            }
+            while text.replace_last_escape(read) {}
+            let continues_escape = |last: &u8| last.is_ascii_hexdigit() || matches!(last, b'u' | b'U' | b'x');
+            is_pending = text.bytes.last().is_some_and(|last| starts_escape(last) || continues_escape(last));
         }
         (!text.anchors.is_empty()).then_some(text)
     }
@@ -105,7 +101,7 @@ fn last_numeric_escape(text: &[u8]) -> Option<(usize, Meaning)> {
     if let Some(low @ 0xdc00..0xe000) = last_number(text, br"\u", 4)
         && let Some(high @ 0xd800..0xdc00) = last_number(&text[..text.len() - 6], br"\u", 4)
     {
-        return character(MAX_ESCAPE_BYTES, 0x1_0000 + ((high - 0xd800) << 10) + (low - 0xdc00));
+        return character(12, 0x1_0000 + ((high - 0xd800) << 10) + (low - 0xdc00));
     }
     [(br"\x", 2), (br"\u", 4), (br"\U", 8)]
         .into_iter()
