@@ -21,6 +21,8 @@ pub struct Maskable {
     pub planned: Vec<String>,
     /// The values of the plan's sensitive variables. They are secrets whether or not they look like credentials.
     pub variables: Vec<String>,
+    /// Whether the plan's apply generates further ones.
+    pub generates: bool,
 }
 
 impl Maskable {
@@ -35,7 +37,7 @@ impl Maskable {
         let mut addresses = Vec::from_iter(state.addresses().cloned());
         let mut json = serde_json::Deserializer::from_slice(plan);
         let planned = PlanSecrets::scan(&mut json, &mut |_, (address, _), _| addresses.push(address));
-        let PlanSecrets { texts: planned, variables, .. } = planned.unwrap_or_default();
+        let PlanSecrets { texts: planned, variables, generates, .. } = planned.unwrap_or_default();
         let stored = state.credentials();
         let mut texts: BTreeSet<_> = &stored | &planned;
         // Addresses are public, and the progress of an apply is read from those in its log.
@@ -55,6 +57,6 @@ impl Maskable {
         });
         let except =
             |others: &BTreeSet<_>| all.iter().filter(|text| !others.contains(*text)).cloned().collect();
-        Self { former: except(&planned), planned: except(&stored), variables, all }
+        Self { former: except(&planned), planned: except(&stored), variables, generates, all }
     }
 }

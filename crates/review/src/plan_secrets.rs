@@ -32,6 +32,8 @@ pub struct PlanSecrets {
     pub(crate) texts: BTreeSet<String>,
     /// The values of the variables that the root module declares sensitive, whatever they look like.
     pub(crate) variables: Vec<String>,
+    /// Whether a sensitive value is known only after the apply.
+    pub(crate) generates: bool,
     mask: Option<Mask>,
     numbers: Numbers,
 }
@@ -46,12 +48,13 @@ impl PlanSecrets {
     }
 
     pub(crate) fn scan<'de, D: Deserializer<'de>>(json: D, each: Each<'_>) -> Result<Self, D::Error> {
-        let mut scan = Scan { marked: Marked::default(), variables: Vec::new(), each };
+        let mut scan = Scan { marked: Marked::default(), variables: Vec::new(), generates: false, each };
         json.deserialize_map(&mut scan)?;
         let mut texts = scan.marked.with_predecessors();
         // A masked secret is already hidden everywhere.
         texts.retain(|text| !placeholder::is_mask(text) && !text.trim_matches('*').is_empty());
-        Ok(Self { mask: Mask::of(&texts), texts, variables: scan.variables, numbers: Numbers::default() })
+        let Scan { variables, generates, .. } = scan;
+        Ok(Self { mask: Mask::of(&texts), texts, variables, generates, numbers: Numbers::default() })
     }
 
     /// Calls `read` with what masks the credentials.
@@ -83,6 +86,7 @@ impl PlanSecrets {
 struct Scan<'e> {
     marked: Marked,
     variables: Vec<String>,
+    generates: bool,
     each: Each<'e>,
 }
 
@@ -103,6 +107,7 @@ impl Scan<'_> {
             for (value, marks) in SIDES {
                 self.marked.add(name, change.member(value), change.member(marks));
             }
+            self.generates |= overlap(change.member("after_unknown"), change.member("after_sensitive"));
             self.marked.add_rotations(
                 change.member("before"),
                 change.member("after"),
@@ -111,6 +116,15 @@ impl Scan<'_> {
         }
         (self.each)(list, key, source);
     }
+}
+
+/// Whether two trees of marks cover a common value.
+fn overlap(one: &Json, other: &Json) -> bool {
+    if one.is_true() || other.is_true() {
+        return one.any_true() && other.any_true();
+    }
+    let members = one.as_object().into_iter().flatten().map(|(key, marks)| (marks, other.member(key)));
+    members.chain(one.items().iter().zip(other.items())).any(|(one, other)| overlap(one, other))
 }
 
 fn has_mark(marks: Option<&RawValue>) -> bool {

@@ -19,6 +19,8 @@ const HEADINGS: [&str; 8] = [
     "Changes to Outputs:",
     "\nOutputs:\n",
 ];
+/// What precedes the output of provisioners, and of the hooks after an apply.
+const BEFORE_SCRIPTS: [&str; 2] = [": Provisioning with '", "Apply complete!"];
 const OVERLAP: u64 = 128;
 const CHUNK_BYTES: u64 = 1 << 20;
 
@@ -30,18 +32,27 @@ enum Search {
 
 /// The search in one log. Clones share it, so that each byte is read once.
 #[derive(Debug, Clone)]
-pub struct ResultsStart(Arc<Mutex<Search>>);
+pub struct ResultsStart {
+    search: Arc<Mutex<Search>>,
+    includes_scripts: bool,
+}
 
 impl Default for ResultsStart {
     fn default() -> Self {
-        Self(Arc::new(Mutex::new(Search::NotBefore(0))))
+        Self { search: Arc::new(Mutex::new(Search::NotBefore(0))), includes_scripts: false }
     }
 }
 
 impl ResultsStart {
+    /// For an apply that generates a credential, which any later script can print. All readers of a log must agree on it.
+    #[must_use]
+    pub fn including_scripts(self) -> Self {
+        Self { includes_scripts: true, ..self }
+    }
+
     /// How many of the log's first `length` bytes precede the results.
     pub(crate) fn within(&self, log: &File, length: u64) -> io::Result<u64> {
-        let mut search = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut search = self.search.lock().unwrap_or_else(PoisonError::into_inner);
         loop {
             let searched = match *search {
                 Search::Found(start) => return Ok(start.min(length)),
@@ -54,7 +65,8 @@ impl ResultsStart {
             log.read_exact_at(&mut bytes, from)?;
             let end_of =
                 |heading: &str| Some(memchr::memmem::find(&bytes, heading.as_bytes())? + heading.len());
-            let found = HEADINGS.into_iter().filter_map(end_of).min();
+            let of_scripts = BEFORE_SCRIPTS.into_iter().filter(|_| self.includes_scripts);
+            let found = HEADINGS.into_iter().chain(of_scripts).filter_map(end_of).min();
             *search = found.map_or(Search::NotBefore(to), |end| Search::Found(from + end as u64));
         }
     }

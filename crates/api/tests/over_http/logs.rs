@@ -109,6 +109,7 @@ impl Stream {
 
     /// The next event; `None` at the end of the stream.
     async fn next(&mut self) -> Option<SseEvent> {
+        let deadline = tokio::time::Instant::now() + Duration::from_secs(30);
         loop {
             if let Some((event, rest)) = self.1.split_once("\n\n") {
                 let (event, rest) = (event.to_owned(), rest.to_owned());
@@ -121,7 +122,7 @@ impl Stream {
                 return Some(SseEvent { name, id: field("id:"), data });
             }
             let more =
-                tokio::time::timeout(Duration::from_secs(30), self.0.next()).await.expect("an event in time");
+                tokio::time::timeout_at(deadline, self.0.next()).await.expect("an event in time");
             self.1 += std::str::from_utf8(&more?.unwrap()).unwrap();
         }
     }
@@ -139,14 +140,14 @@ fn piece(event: &SseEvent) -> (u64, Vec<u8>) {
 async fn log_stream_delivers_output_and_resumes() {
     let (server, run) = planning().await;
     let path = format!("/api/signalbox/v1/runs/{run}/logs/plan/stream");
-    // A chunk may end inside a UTF-8 character.
-    server.write_log(run, Stage::Plan, b"first \xc3");
+    // A chunk need not be UTF-8. An incomplete line may become a secret.
+    server.write_log(run, Stage::Plan, b"first\xc3\nsec");
     let mut stream = Stream::open(&server, "reader", &path, None).await;
     let first = stream.next().await.unwrap();
-    assert_eq!((piece(&first), first.id.as_deref()), ((0, b"first \xc3".to_vec()), Some("7")));
-    server.write_log(run, Stage::Plan, b"\xa4 second\n");
+    assert_eq!((piece(&first), first.id.as_deref()), ((0, b"first\xc3\n".to_vec()), Some("7")));
+    server.write_log(run, Stage::Plan, b"ond \xa4\n");
     let second = stream.next().await.unwrap();
-    assert_eq!((piece(&second), second.id.as_deref()), ((7, b"\xa4 second\n".to_vec()), Some("16")));
+    assert_eq!((piece(&second), second.id.as_deref()), ((7, b"second \xa4\n".to_vec()), Some("16")));
     server.write_log(run, Stage::Plan, b"last\n");
     server.record(run, PLANNED).await;
     let third = stream.next().await.unwrap();

@@ -10,6 +10,7 @@ use store::{Blob, Digest, Run};
 
 use crate::Engine;
 use crate::context::Context;
+use crate::logs::marked;
 use crate::logs::run_secrets::{self, Credentials};
 
 #[derive(Debug)]
@@ -29,10 +30,16 @@ impl StoredLog for BlobLog {
 pub(crate) async fn open(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
     let Some(log) = open_unmasked(context, run, stage).await? else { return Ok(None) };
     let live = context.logs.live(run, stage);
-    let log = if stage == Stage::PolicyCheck { log } else { log.holding(live.results) };
+    let is_stored = run.logs.contains_key(&stage);
+    let log = match stage {
+        Stage::PolicyCheck => log,
+        Stage::Apply if !is_stored && marked::at_start(context, run, stage).await?.generates => {
+            log.holding(live.results.including_scripts())
+        }
+        _ => log.holding(live.results),
+    };
     let states = (stage == Stage::Apply).then_some(live.states);
-    let credentials =
-        if run.logs.contains_key(&stage) { Credentials::None } else { Credentials::AtStartOf(stage) };
+    let credentials = if is_stored { Credentials::None } else { Credentials::AtStartOf(stage) };
     Ok(Some(log.masking(run_secrets::of(context, run, credentials).await?).masking_states(states)))
 }
 
