@@ -11,8 +11,8 @@ use lifecycle::{Backing, OrganizationPermissionSet};
 use mask::Mask;
 use review::Maskable;
 use store::{
-    ConfigurationVersion, Digest, Extent, Object, ObjectData, Run, StateOutput, StateUpload, StateVersion,
-    Workspace,
+    ConfigurationVersion, Digest, Extent, Object, ObjectData, Run, StateOutput, StateResource, StateUpload,
+    StateVersion, Workspace,
 };
 
 use crate::ApiState;
@@ -230,6 +230,31 @@ impl Reader {
         }
         let secrets = Box::pin(self.api.engine().state_secrets(&workspace, &[version])).await?;
         self.outputs_in(secrets, self.content(version)?, version.size).await
+    }
+
+    /// Masks the keys in these resources' addresses, unless the user can download the state. Repairs need the real ones.
+    pub(crate) async fn masked_resources(
+        &self,
+        version: &StateVersion,
+        mut resources: Vec<StateResource>,
+    ) -> Result<Vec<StateResource>> {
+        let workspace = self.api.store().workspace(version.workspace).await?;
+        if self.user.access(&workspace).allows(Action::ReadState) {
+            return Ok(resources);
+        }
+        let secrets = Box::pin(self.api.engine().state_secrets(&workspace, &[version])).await?;
+        let hide = move || {
+            let Some(mask) = Mask::of(&secrets.texts) else { return resources };
+            for resource in &mut resources {
+                resource.address = mask.masked_address(std::mem::take(&mut resource.address));
+                resource.module = mask.masked_address(std::mem::take(&mut resource.module));
+                let is_hidden = resource.address.contains('*');
+                resource.index =
+                    resource.index.take().map(|key| if is_hidden { mask.masked(key) } else { key });
+            }
+            resources
+        };
+        Ok(async_util::blocking(hide).await)
     }
 
     /// Call it before serving a state or a sensitive output. A run that gets one must hide what its workspace hides.

@@ -30,6 +30,9 @@ pub enum NotShown {
     /// The state has no such instance.
     #[error("it is not in the current state")]
     Absent,
+    /// Several instances have this address once their keys are masked.
+    #[error("its key is a secret, and other instances look the same")]
+    Ambiguous,
     /// Neither the state nor a plan has its marks.
     #[error(
         "the state does not say which of them are sensitive; they appear after the workspace's next plan"
@@ -227,7 +230,15 @@ impl<'s> State<'s> {
         }
     }
 
-    /// The instance with this address. `secrets` are those of its workspace.
+    fn with_masked_address(&self, address: &str, secrets: &BTreeSet<String>) -> Result<&Instance<'s>, NotShown> {
+        let mask = address.contains('*').then(|| Mask::of(secrets)).flatten().ok_or(NotShown::Absent)?;
+        let mut found =
+            self.instances.iter().filter(|(own, _)| mask.masked_address((*own).clone()) == address);
+        let (_, instance) = found.next().ok_or(NotShown::Absent)?;
+        if found.next().is_none() { Ok(instance) } else { Err(NotShown::Ambiguous) }
+    }
+
+    /// The instance with this address, which may be masked. `secrets` are those of its workspace.
     ///
     /// # Errors
     /// If there is none, or it [lacks marks](Self::lacks_marks).
@@ -236,7 +247,7 @@ impl<'s> State<'s> {
         let is_deposed = |(other, _): &(&String, _)| other.starts_with(&deposed);
         let instance =
             self.instances.get(address).or_else(|| Some(self.instances.iter().find(is_deposed)?.1));
-        let instance = instance.ok_or(NotShown::Absent)?;
+        let instance = instance.map_or_else(|| self.with_masked_address(address, secrets), Ok)?;
         if instance.lacks_marks() || self.has_unknown_credentials() {
             return Err(NotShown::Unmarked);
         }

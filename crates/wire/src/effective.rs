@@ -9,8 +9,6 @@ use serde::{Deserialize, Serialize};
 pub struct EffectiveVariables {
     /// Terraform variables and then environment variables, by key.
     pub variables: Vec<EffectiveVariable>,
-    /// Whether a state version may hold the value of a current or former sensitive variable.
-    pub had_secrets: bool,
 }
 
 /// The definition of a variable that takes effect.

@@ -11,11 +11,11 @@ use crate::routes::states::current_state;
 /// Lists all addresses, as `terraform state list` does. The Terraform Enterprise resource list is paginated.
 pub(super) async fn list(on: OnWorkspace, _: AuthorizedRequest) -> Result<Plain<Vec<String>>> {
     let version = current_state(&on).await?;
-    let resources = on.reader.api.store().blobs().state_resources(version.digest).await?;
-    let mut addresses = Vec::from_iter(resources.into_iter().map(|resource| resource.address));
+    let mut resources = on.reader.api.store().blobs().state_resources(version.digest).await?;
     // A deposed object has the address of its successor.
-    addresses.dedup();
-    Ok(Plain(addresses))
+    resources.dedup_by(|one, other| one.address == other.address);
+    let resources = on.reader.masked_resources(&version, resources).await?;
+    Ok(Plain(resources.into_iter().map(|resource| resource.address).collect()))
 }
 
 /// How long a request waits for the search index to take in the last run.

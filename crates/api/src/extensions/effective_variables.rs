@@ -73,7 +73,7 @@ pub(super) async fn list(
     OnWorkspace { reader, workspace, .. }: OnWorkspace,
     _: AuthorizedRequest,
 ) -> Result<Plain<EffectiveVariables>> {
-    let (store, config) = (reader.api.store(), reader.api.engine().config());
+    let config = reader.api.engine().config();
     let is_in_file = workspace.origin == Origin::ConfigFile && workspace.removed_at.is_none();
     let block = config.workspaces.get(&workspace.name).filter(|_| is_in_file);
     let stored = reader.api.admin().stored_variables(&workspace).await?;
@@ -102,6 +102,5 @@ pub(super) async fn list(
     for key in engine::layers(&stored.sets).fixed_keys() {
         definitions.0.entry((false, key)).and_modify(|variable| variable.fixed = true);
     }
-    let had_secrets = store.state_binding(workspace.id).await?.had_secrets;
-    Ok(Plain(EffectiveVariables { variables: definitions.0.into_values().collect(), had_secrets }))
+    Ok(Plain(EffectiveVariables { variables: definitions.0.into_values().collect() }))
 }

@@ -37,10 +37,11 @@ pub(super) async fn show(on: OnWorkspace, request: AuthorizedRequest) -> Result<
             format!("name a resource's address, of at most {MAX_ADDRESS_BYTES} bytes"),
         )
     })?;
-    store::audit_fact("address", address);
+    let masked = Box::pin(on.reader.api.engine().masked_address(&on.workspace, address)).await?;
+    store::audit_fact("address", masked.as_str());
     let limit = request.query.number::<usize>("limit")?.unwrap_or(20).min(1000);
     let (mut events, is_complete) =
-        Box::pin(on.reader.api.engine().resource_history(&on.workspace, address, limit + 1)).await?;
+        Box::pin(on.reader.api.engine().resource_history(&on.workspace, &masked, limit + 1)).await?;
     let found = match attributes(&on, address).await? {
         Err(_) if events.is_empty() && is_complete => {
             return Err(ApiError::not_found(format_args!(
@@ -60,7 +61,7 @@ pub(super) async fn show(on: OnWorkspace, request: AuthorizedRequest) -> Result<
         provider: shown.and_then(|shown| shown.provider.clone()),
         status: shown.and_then(|shown| shown.status.clone()),
         absence: found.err(),
-        history: history(&on.reader, address, events).await?,
+        history: history(&on.reader, &masked, events).await?,
         has_more,
         is_indexing: !is_complete,
     }))
@@ -75,7 +76,10 @@ async fn attributes(on: &OnWorkspace, address: &str) -> Result<std::result::Resu
     let Some(version) = api.store().current_state(on.workspace.id).await? else {
         return Ok(Err(NotShown::Absent.to_string()));
     };
-    let secrets = api.engine().state_secrets(&on.workspace, &[]).await?.texts;
+    let secrets = api.engine().state_secrets(&on.workspace, &[&version]).await?;
+    if !secrets.are_all {
+        return Ok(Err("the state is a rollback to a version whose secrets are unknown".to_owned()));
+    }
     let address = address.to_owned();
     let share = api.budget().take(2 * version.size).await?;
     let bytes = api.store().blobs().read(on.reader.content(&version)?).await?;
@@ -90,7 +94,7 @@ async fn attributes(on: &OnWorkspace, address: &str) -> Result<std::result::Resu
             plans.iter().for_each(|plan| drop(marks.add(BufReader::new(plan.reader()))));
             state.add_marks(&marks);
         }
-        state.resource(&address, &secrets).map_err(|why| why.to_string())
+        state.resource(&address, &secrets.texts).map_err(|why| why.to_string())
     })
     .await)
 }

@@ -161,7 +161,8 @@ async fn contents(reader: &Reader, version: &StateVersion) -> Result<StateConten
         return Ok(StateContents::default());
     }
     let resources = if_valid(reader.api.store().blobs().state_resources(version.digest).await)?;
-    Ok(resources.map(|resources| state_version::contents(&resources)).unwrap_or_default())
+    let Some(resources) = resources else { return Ok(StateContents::default()) };
+    Ok(state_version::contents(&reader.masked_resources(version, resources).await?))
 }
 
 /// Returns the commit of the run that wrote the state.
@@ -238,7 +239,8 @@ async fn roll_back(
 async fn resources(on: OnWorkspace, request: AuthorizedRequest) -> Result<Page<StateResourceAttributes>> {
     let version = current_state(&on).await?;
     let cut = paginate(request.page, on.reader.api.store().blobs().state_resources(version.digest).await?);
-    let documents = cut.items.into_iter().map(|resource| state_version::resource_in(&version, resource));
+    let resources = on.reader.masked_resources(&version, cut.items).await?;
+    let documents = resources.into_iter().map(|resource| state_version::resource_in(&version, resource));
     Ok(request.paged(cut.total, documents.collect()))
 }
 

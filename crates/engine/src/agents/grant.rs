@@ -14,7 +14,7 @@ use store::{Blob, JobRecord, JobUpdate, RecordError, Run};
 use super::caller::{AgentCaller, AgentError};
 use super::{result, turn};
 use crate::context::Context;
-use crate::logs::run_secrets;
+use crate::logs::secrets;
 use crate::run_data::job_result;
 use crate::run_data::shared_files;
 use crate::stage::checkouts;
@@ -205,7 +205,8 @@ async fn build(
     Ok(Grant {
         ticket,
         spec,
-        secrets: run_secrets::known(context, run, &settings).await?,
+        // The daemon masks the others itself, because they can be another workspace's.
+        secrets: secrets::secret_texts(&settings),
         run_variables: settings.run_variables,
         snapshot: ticket.stage == Stage::Plan && !run.facts.plan_only,
     })

@@ -4,6 +4,8 @@
 
 use std::collections::BTreeSet;
 
+use authz::Principal;
+use lifecycle::access::Action;
 use lifecycle::id::WorkspaceId;
 use store::{Digest, NewStateVersion, Run};
 
@@ -41,16 +43,22 @@ pub(crate) async fn after_apply(context: &Context, run: &Run) -> Result<(), stor
 }
 
 /// Adds the secrets of the versions that a pushed state may be a copy of: the workspace's own, and those of its lineage.
-pub(crate) async fn before_push(context: &Context, new: &NewStateVersion) -> Result<(), store::Error> {
-    let mut sources = BTreeSet::from_iter(context.store.owners_of_lineage(&new.meta.lineage).await?);
+pub(crate) async fn before_push(
+    context: &Context,
+    caller: Principal<'_>,
+    new: &NewStateVersion,
+) -> Result<(), store::Error> {
+    let owners = context.store.owners_of_lineage(&new.meta.lineage).await?;
+    let mut texts = of_all_versions(context, new.workspace).await?;
+    for owner in context.store.workspaces_with(&owners).await?.values() {
+        // Anyone else could learn its secrets, by pushing guesses and looking which are masked.
+        if owner.id != new.workspace && context.access(caller, owner).allows(Action::ReadState) {
+            texts.extend(of_all_versions(context, owner.id).await?);
+        }
+    }
     if new.meta.is_encrypted() {
         // It cannot be searched. The next plan forgets those that it lacks.
-        return add(context, new.workspace, of_all_versions(context, new.workspace).await?).await;
-    }
-    sources.insert(new.workspace);
-    let mut texts = Vec::new();
-    for source in sources {
-        texts.extend(of_all_versions(context, source).await?);
+        return add(context, new.workspace, texts).await;
     }
     add_occurring(context, new.workspace, texts, Some(new.digest)).await
 }

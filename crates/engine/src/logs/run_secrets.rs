@@ -10,7 +10,7 @@ use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Stage, StageError};
 use mask::Mask;
 use runner::{RunDir, Secrets, secret_files};
-use store::{Run, Settings, StateVersion};
+use store::{Run, StateVersion};
 
 use super::{marked, secrets};
 use crate::context::Context;
@@ -43,7 +43,8 @@ pub(crate) async fn of(
         Credentials::AtStartOf(stage) => marked::at_start(context, run, stage).await?,
         _ => marked::now(context, run).await?,
     };
-    let mut texts = known(context, run, &settings).await?;
+    let remembered = secrets::in_state(context, run.workspace).await?;
+    let mut texts = Vec::from_iter(secrets::with_former(Some(&settings), remembered));
     texts.extend_from_slice(&marked.variables);
     texts.extend_from_slice(match credentials {
         Credentials::NotInPlan => &marked.former,
@@ -69,15 +70,6 @@ pub(crate) async fn texts(
 /// The mask for all of the run's secrets as they are now.
 pub(crate) async fn mask(context: &Context, run: &Run) -> Result<Option<Mask>, store::Error> {
     Ok(secrets::mask_of(texts(context, run, Credentials::All).await?).await)
-}
-
-/// The values that are secret on any machine, before the run's configuration is read.
-pub(crate) async fn known(
-    context: &Context,
-    run: &Run,
-    settings: &Settings,
-) -> Result<Vec<String>, store::Error> {
-    Ok(Vec::from_iter(secrets::with_former(Some(settings), secrets::in_state(context, run.workspace).await?)))
 }
 
 /// Adds the secrets in the outputs of a workspace that the run reads.

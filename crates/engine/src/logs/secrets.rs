@@ -21,7 +21,7 @@ pub struct StateSecrets {
 }
 
 /// The sensitive values in these settings, with a run's own values for variables that the workspace calls sensitive.
-fn secret_texts(settings: &Settings) -> Vec<String> {
+pub(crate) fn secret_texts(settings: &Settings) -> Vec<String> {
     let mut texts = Vec::new();
     settings.sensitive_variables.values().for_each(|value| leaves(value, &mut texts));
     settings.sensitive_backend_config.values().for_each(|value| leaves(value, &mut texts));

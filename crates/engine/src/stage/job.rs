@@ -60,6 +60,7 @@ pub(crate) async fn plan(
     if let Some(why) = context.settings.hook_conflict(workspace, &settings).await? {
         return Err(StageError::Permanent(why));
     }
+    Box::pin(read_states::mask_upstream_outputs(context, run)).await?;
     let setup = setup(context, run, workspace, &settings).await?;
     let identity =
         identity::issue(context, run, workspace, Phase::Plan, &settings, &setup.access.environment).await?;

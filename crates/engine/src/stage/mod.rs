@@ -135,7 +135,7 @@ pub(crate) async fn conclude(
         Job::Stage(Stage::PolicyCheck) => policy_check::conclude(context, run, ended).await,
         // An apply cannot end until its state is accounted for.
         Job::Stage(Stage::Apply) => match apply::conclude(context, run, ended).await {
-            Err(StageError::Permanent(why)) => return apply::give_up(context, run, ended, &why).await,
+            Err(StageError::Permanent(why)) => Ok(apply::give_up(context, run, ended, &why).await?),
             other => other,
         },
         Job::Stage(Stage::Pending | Stage::Tasks) => {

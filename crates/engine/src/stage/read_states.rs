@@ -1,6 +1,6 @@
 //! Finds the secrets in the outputs that a plan has read from other workspaces. Terraform does not mark them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use async_util::blocking;
 use authz::Principal;
@@ -19,8 +19,31 @@ use crate::logs::{run_secrets, secrets};
 use crate::run_data::tokens;
 use crate::state::location::Location;
 
+const fn is_external(workspace: &Workspace) -> bool {
+    matches!(workspace.state_storage, Some(StateStorage::Backend(_)))
+}
+
+/// Adds those of the upstream workspaces with external backends to the run's secrets, so that a followed log hides them. Their
+/// locations can also be spelled in many ways, and a failed plan does not tell what its child modules have read. Idempotent.
+pub(crate) async fn mask_upstream_outputs(context: &Context, run: &Run) -> Result<(), StageError> {
+    let registry = context.repositories.registry().await?;
+    let parents = registry.dependencies.parents(run.workspace);
+    if parents.is_empty() {
+        return Ok(());
+    }
+    let run_dir = context.runner.run_dir(run.id);
+    for parent in context.store.workspaces_with(parents).await?.values() {
+        if is_external(parent) && !secret_files::has_outputs(&run_dir, parent.id) {
+            run_secrets::add_outputs(context, run.id, parent.id, secrets_of(context, parent.id, &[]).await?)
+                .await?;
+        }
+    }
+    Ok(())
+}
+
 /// Adds them to the run's secrets, also if the plan has failed. Idempotent.
 pub(crate) async fn mask_outputs(context: &Context, run: &Run) -> Result<(), StageError> {
+    mask_upstream_outputs(context, run).await?;
     let run_dir = context.runner.run_dir(run.id);
     let json = match run.plan.as_ref().and_then(|plan| plan.plan_json) {
         Some(stored) => Some(context.store.blobs().read(stored).await?),
@@ -39,16 +62,11 @@ pub(crate) async fn mask_outputs(context: &Context, run: &Run) -> Result<(), Sta
     let mut sources =
         owners(context, run, &workspace, read.as_deref().unwrap_or_default(), &declared, &environment)
             .await?;
-    // A location can be spelled in many ways, and a failed plan does not tell what its child modules have read.
-    let registry = context.repositories.registry().await?;
-    for parent in context.store.workspaces_with(registry.dependencies.parents(run.workspace)).await?.values()
-    {
-        if matches!(parent.state_storage, Some(StateStorage::Backend(_))) {
-            sources.entry(parent.id).or_default();
-        }
-    }
     // The API has added those whose state it has served.
-    sources.retain(|source, _| !secret_files::has_outputs(&run_dir, *source));
+    let stored = context.store.workspaces_with(&Vec::from_iter(sources.keys().copied())).await?;
+    sources.retain(|source, _| {
+        stored.get(source).is_some_and(is_external) || !secret_files::has_outputs(&run_dir, *source)
+    });
     for (source, outputs) in sources {
         run_secrets::add_outputs(context, run.id, source, secrets_of(context, source, &outputs).await?)
             .await?;
@@ -85,12 +103,17 @@ async fn owners<'r>(
     let organization = context.authorizer().organization_name(workspace.organization).to_owned();
     let is_here =
         |named: &Option<String>| named.as_ref().is_none_or(|name| name.eq_ignore_ascii_case(&organization));
-    let named = read.iter().filter_map(|state| state.workspace.as_ref()).filter(|(named, _)| is_here(named));
-    for name in BTreeSet::from_iter(named.map(|(_, name)| name)) {
+    let mut named = BTreeMap::<_, Vec<_>>::new();
+    for state in read {
+        if let Some((_, name)) = state.workspace.as_ref().filter(|(organization, _)| is_here(organization)) {
+            named.entry(name).or_default().push(&state.outputs);
+        }
+    }
+    for (name, outputs) in named {
         // Another host can have a workspace of the same name.
         let source = store.workspace_named(workspace.organization, name).await?;
         let source = source.filter(|source| context.access(reader, source).allows(Action::ReadState));
-        found.extend(source.map(|source| (source.id, Vec::new())));
+        found.extend(source.map(|source| (source.id, outputs)));
     }
     let of_plan = read.iter().filter_map(|state| Some((state.location.as_ref()?, Some(&state.outputs))));
     let located = of_plan.chain(declared.iter().map(|arguments| (arguments, None)));
@@ -108,7 +131,7 @@ async fn owners<'r>(
     Ok(found)
 }
 
-/// An external state may have changed since its workspace recorded the outputs, so the values that were `read` count too.
+/// The outputs may have changed since, so the values that were `read` count too.
 async fn secrets_of(
     context: &Context,
     source: WorkspaceId,

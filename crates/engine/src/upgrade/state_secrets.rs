@@ -18,6 +18,8 @@ use crate::stage::read_states;
 const AT_ONCE: usize = 4;
 /// How many runs are searched for a workspace's latest plan.
 const RECENT_RUNS: u32 = 20;
+/// A start that is interrupted continues after the last write.
+const VERSIONS_PER_WRITE: usize = 50;
 
 pub(super) async fn record_all(context: &Context) -> Result<(), store::Error> {
     let workspaces = context.store.workspaces().await?;
@@ -33,26 +35,24 @@ pub(super) async fn record_all(context: &Context) -> Result<(), store::Error> {
 }
 
 async fn record(context: &Context, workspace: &Workspace) -> Result<(), store::Error> {
-    let store = &context.store;
-    let mut blobs = HashMap::from([(BTreeSet::new(), None)]);
-    let mut versions = Vec::new();
-    for version in store.versions_with_unknown_secrets(workspace.id).await? {
-        let Some(texts) = masked_by_writer(store, &version).await?.map(BTreeSet::from_iter) else { continue };
-        if !blobs.contains_key(&texts) {
-            blobs.insert(texts.clone(), Some(store.blobs().put_secret_json(&texts).await?));
-        }
-        versions.push((version.id, blobs[&texts]));
-    }
-    if !versions.is_empty() {
-        store.set_version_secrets(versions).await?;
-    }
+    let mut texts = never_masked(context, workspace).await?;
+    texts.retain(|text| !runner::state_encryption::defines_keys(text));
+    record_versions(&context.store, workspace, &texts).await?;
     // The current state may be a rollback.
-    let mut texts = remembered::of_all_versions(context, workspace.id).await?;
+    texts.extend(remembered::of_all_versions(context, workspace.id).await?);
+    let state = secrets::readable_state(context, workspace).await?;
+    remembered::add_occurring(context, workspace.id, texts, state).await
+}
+
+/// The sensitive variables of the latest plans, and the secrets in the outputs that they have read.
+async fn never_masked(context: &Context, workspace: &Workspace) -> Result<Vec<String>, store::Error> {
+    let store = &context.store;
     let filter = RunFilter { workspace: Some(workspace.id), ..RunFilter::default() };
     let recent = store.newest_runs(&filter, PageRequest::first(RECENT_RUNS)).await?.items;
     let writer = store.current_state(workspace.id).await?.and_then(|version| version.run);
     let writer = store.runs_with(writer.as_slice()).await?;
     let latest = recent.iter().find(|run| run.plan.is_some() && !writer.contains_key(&run.id));
+    let mut texts = Vec::new();
     for run in latest.into_iter().chain(writer.values()) {
         let Some(json) = run.plan.as_ref().and_then(|plan| plan.plan_json) else { continue };
         let plan = unless_lost(store.blobs().read(json).await)?.unwrap_or_default();
@@ -60,13 +60,34 @@ async fn record(context: &Context, workspace: &Workspace) -> Result<(), store::E
         texts.extend(marked.variables);
         texts.extend(read_states::of_plan(context, run, workspace, &read.unwrap_or_default()).await?);
     }
-    remembered::add_occurring(
-        context,
-        workspace.id,
-        texts,
-        secrets::readable_state(context, workspace).await?,
-    )
-    .await
+    Ok(texts)
+}
+
+/// Gives each earlier version what its plan has masked, and `further`.
+async fn record_versions(
+    store: &Store,
+    workspace: &Workspace,
+    further: &[String],
+) -> Result<(), store::Error> {
+    let mut blobs = HashMap::from([(BTreeSet::new(), None)]);
+    for batch in store.versions_without_secrets(workspace.id).await?.chunks(VERSIONS_PER_WRITE) {
+        let mut found = Vec::new();
+        for version in batch {
+            let (_, had_none) = store.version_secrets(version.id).await?;
+            let own = if had_none { Some(Vec::new()) } else { masked_by_writer(store, version).await? };
+            let texts = BTreeSet::from_iter(own.iter().flatten().chain(further).cloned());
+            if !blobs.contains_key(&texts) {
+                blobs.insert(texts.clone(), Some(store.blobs().put_secret_json(&texts).await?));
+            }
+            if !had_none || !texts.is_empty() {
+                found.push((version.id, blobs[&texts], own.is_some()));
+            }
+        }
+        if !found.is_empty() {
+            store.set_version_secrets(found).await?;
+        }
+    }
+    Ok(())
 }
 
 /// The texts that were masked in the plan that led to a version. `None` without such a plan.

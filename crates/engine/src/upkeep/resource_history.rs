@@ -26,7 +26,16 @@ const TIME_LIMIT: Duration = Duration::from_secs(3);
 type Hashes = BTreeMap<String, u64>;
 
 impl Engine {
-    /// The newest changes of a resource, also under its earlier addresses, and whether every apply and state version has been read for them.
+    /// The address without the workspace's secrets, as the history has it.
+    pub async fn masked_address(&self, workspace: &Workspace, address: &str) -> Result<String, store::Error> {
+        Ok(match secrets::mask_of(secrets::of_workspace(&self.context, workspace).await?).await {
+            Some(mask) => mask.masked_address(address.to_owned()),
+            None => address.to_owned(),
+        })
+    }
+
+    /// The newest changes of the resource with this [masked address](Self::masked_address), also under its earlier addresses, and
+    /// whether every apply and state version has been read for them.
     pub async fn resource_history(
         &self,
         workspace: &Workspace,
@@ -41,11 +50,7 @@ impl Engine {
             let _ = tokio::time::timeout(TIME_LIMIT, updating).await;
             is_complete = store.unindexed_changes(id, 1).await?.is_empty();
         }
-        let address = match secrets::mask_of(secrets::of_workspace(&self.context, workspace).await?).await {
-            Some(mask) => mask.masked_address(address.to_owned()),
-            None => address.to_owned(),
-        };
-        let (mut events, mut next) = (Vec::new(), Some((address, Timestamp::MAX)));
+        let (mut events, mut next) = (Vec::new(), Some((address.to_owned(), Timestamp::MAX)));
         while let Some((address, before)) = next.take().filter(|_| events.len() < limit) {
             for event in store.resource_history(id, &address, before, limit - events.len()).await? {
                 let earlier = event.change.moved_from.clone().filter(|_| event.change.address == address);

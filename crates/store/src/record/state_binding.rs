@@ -18,8 +18,6 @@ pub struct StateBinding {
     pub outputs: Option<RecordedOutputs>,
     /// The blob with the current and former secrets that the state may contain.
     pub secrets: Option<Digest>,
-    /// Whether there ever were such secrets. Older state versions still contain them.
-    pub had_secrets: bool,
 }
 
 /// One state in an external backend.

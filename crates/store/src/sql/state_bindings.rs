@@ -17,8 +17,8 @@ fn location(record: &Record<'_>) -> Result<BackendLocation, Error> {
 }
 
 pub(crate) async fn of(db: &mut Db, id: WorkspaceId) -> Result<StateBinding, Error> {
-    let select = "SELECT id, terraform_workspace, backend_fingerprint, backend_parts, outputs, outputs_state, state_secrets, \
-        had_state_secrets FROM workspaces WHERE id = $1";
+    let select = "SELECT id, terraform_workspace, backend_fingerprint, backend_parts, outputs, outputs_state, state_secrets \
+        FROM workspaces WHERE id = $1";
     let row = query(select).bind(id.to_string()).fetch_optional(db).await?;
     let row = row.ok_or_else(|| Error::not_found(id))?;
     let record = Record::new(&row)?;
@@ -32,7 +32,6 @@ pub(crate) async fn of(db: &mut Db, id: WorkspaceId) -> Result<StateBinding, Err
         },
         outputs: record.parse_some("outputs")?.map(|blob| RecordedOutputs { blob, state }),
         secrets: record.parse_some("state_secrets")?,
-        had_secrets: record.get::<i64>("had_state_secrets")? > 0,
     })
 }
 

@@ -22,7 +22,22 @@ pub(crate) async fn keep_with_current(db: &mut Db, workspace: WorkspaceId) -> Re
 }
 
 pub(crate) async fn set(db: &mut Db, id: StateVersionId, blob: Option<Digest>) -> Result<(), Error> {
-    let update = query("UPDATE state_versions SET secrets = $2, has_unknown_secrets = 0 WHERE id = $1");
+    let update = query("UPDATE state_versions SET secrets = $2 WHERE id = $1");
     update.bind(id.to_string()).bind(blob.map(|blob| blob.to_string())).execute(db).await?;
     blob_refs::refresh(db, Holder::StateVersion, id.to_string()).await
+}
+
+/// Records that [`set`] has given a version all of its secrets.
+pub(crate) async fn end_doubt(db: &mut Db, id: StateVersionId) -> Result<(), Error> {
+    let update = query("UPDATE state_versions SET has_unknown_secrets = 0 WHERE id = $1");
+    update.bind(id.to_string()).execute(db).await?;
+    Ok(())
+}
+
+/// The copy of a version with unknown secrets has them too.
+pub(crate) async fn copy_doubt(db: &mut Db, from: StateVersionId, to: StateVersionId) -> Result<(), Error> {
+    let update = "UPDATE state_versions SET has_unknown_secrets = \
+        (SELECT earlier.has_unknown_secrets FROM state_versions earlier WHERE earlier.id = $1) WHERE id = $2";
+    query(update).bind(from.to_string()).bind(to.to_string()).execute(db).await?;
+    Ok(())
 }

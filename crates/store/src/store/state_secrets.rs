@@ -28,10 +28,10 @@ impl Records {
         rows.iter().map(|row| Record::new(row)?.parse("id")).collect()
     }
 
-    /// The versions whose secrets [`UpgradeStep::StateSecrets`](crate::UpgradeStep::StateSecrets) has not found.
-    pub async fn versions_with_unknown_secrets(&self, id: WorkspaceId) -> Result<Vec<StateVersion>, Error> {
-        let select =
-            "SELECT * FROM state_versions WHERE workspace = $1 AND has_unknown_secrets = 1 ORDER BY seq";
+    /// The earlier versions to which [`UpgradeStep::StateSecrets`](crate::UpgradeStep::StateSecrets) has given no secrets.
+    pub async fn versions_without_secrets(&self, id: WorkspaceId) -> Result<Vec<StateVersion>, Error> {
+        let select = "SELECT * FROM state_versions WHERE workspace = $1 AND secrets IS NULL \
+            AND seq < (SELECT max(seq) FROM state_versions WHERE workspace = $1) ORDER BY seq";
         let rows = query(select).bind(id.to_string()).fetch_all(&mut self.reader().await?).await?;
         Ok(sql::readable(&rows, sql::states::read))
     }
@@ -42,8 +42,7 @@ impl Store {
     pub async fn set_state_secrets(&self, id: WorkspaceId, blob: Option<Digest>) -> Result<(), Error> {
         self.write_in(id, move |tx| {
             Box::pin(async move {
-                let update =
-                    query("UPDATE workspaces SET state_secrets = $2, had_state_secrets = 1 WHERE id = $1");
+                let update = query("UPDATE workspaces SET state_secrets = $2 WHERE id = $1");
                 update.bind(id.to_string()).bind(blob.map(|blob| blob.to_string())).execute(tx.sql()).await?;
                 blob_refs::refresh(tx.sql(), Holder::Workspace, id.to_string()).await
             })
@@ -51,12 +50,18 @@ impl Store {
         .await
     }
 
-    /// Records all secrets of versions that are no longer current.
-    pub async fn set_version_secrets(&self, all: Vec<(StateVersionId, Option<Digest>)>) -> Result<(), Error> {
+    /// Records the secrets of versions that are no longer current, and whether those are all.
+    pub async fn set_version_secrets(
+        &self,
+        all: Vec<(StateVersionId, Option<Digest>, bool)>,
+    ) -> Result<(), Error> {
         self.write(Lapses::Nowhere, move |tx| {
             Box::pin(async move {
-                for (id, blob) in all {
+                for (id, blob, are_all) in all {
                     sql::state_secrets::set(tx.sql(), id, blob).await?;
+                    if are_all {
+                        sql::state_secrets::end_doubt(tx.sql(), id).await?;
+                    }
                 }
                 Ok(())
             })

@@ -78,6 +78,27 @@ impl Store {
         .await
     }
 
+    /// Forces a push of `new`, which is a copy of the version `earlier`.
+    ///
+    /// # Errors
+    /// As for [`push_state_version`](Self::push_state_version).
+    pub async fn roll_back_state(
+        &self,
+        new: NewStateVersion,
+        earlier: StateVersionId,
+        consent: Option<PushConsent>,
+    ) -> Result<StateVersion, PushStateError> {
+        let with_same_outputs = self.with_outputs_of(&new).await?;
+        self.write(Lapses::Nowhere, move |tx| {
+            Box::pin(async move {
+                let version = push(tx, &new, true, with_same_outputs, consent).await?;
+                sql::state_secrets::copy_doubt(tx.sql(), earlier, version.id).await?;
+                Ok(version)
+            })
+        })
+        .await
+    }
+
     /// The current state, if `new` has the same outputs.
     async fn with_outputs_of(&self, new: &NewStateVersion) -> Result<Option<StateVersionId>, Error> {
         let current = self.current_state(new.workspace).await?;

@@ -11,7 +11,7 @@ use lifecycle::access::Action;
 use lifecycle::id::{StateVersionId, WorkspaceId};
 use source_fetch::DetectedStorage;
 use store::{
-    Blob, NewStateVersion, PushStateError, PutBlob, ReadStateError, Settings, Source, StateMeta,
+    Blob, NewStateVersion, PushConsent, PushStateError, PutBlob, ReadStateError, Settings, Source, StateMeta,
     StateStorage, StateUpload, StateVersion, Workspace, check_state, copy_with_serial,
 };
 
@@ -92,6 +92,17 @@ impl Engine {
         workspace: WorkspaceId,
         push: StatePush,
     ) -> Result<StateVersion, Refusal> {
+        let force = push.force;
+        let (new, consent) = self.prepare_push(caller, workspace, push).await?;
+        self.context.store.push_state_version(new, force, consent).await.map_err(refused)
+    }
+
+    async fn prepare_push(
+        &self,
+        caller: Principal<'_>,
+        workspace: WorkspaceId,
+        push: StatePush,
+    ) -> Result<(NewStateVersion, Option<PushConsent>), Refusal> {
         let current = self.workspace_for(caller, workspace, Action::WriteState).await?;
         self.check_no_external_backend(&current).await?;
         let at = ErrorPointers { state: "/data/attributes/state", lineage: "/data/attributes/lineage" };
@@ -99,8 +110,8 @@ impl Engine {
         let (meta, blob) = self.store_state_blob(push.state, serial, push.lineage.as_deref(), at).await?;
         let consent = self.require_consent_to_push(caller, &current, blob.digest).await?;
         let new = self.new_version(StateVersionId::generate(), workspace, caller, meta, blob);
-        Box::pin(remembered::before_push(&self.context, &new)).await?;
-        self.context.store.push_state_version(new, push.force, consent).await.map_err(refused)
+        Box::pin(remembered::before_push(&self.context, caller, &new)).await?;
+        Ok((new, consent))
     }
 
     /// Creates a pending state version, which [`finish_state`](Self::finish_state) completes.
@@ -151,7 +162,7 @@ impl Engine {
         let (meta, blob) = self.store_state_blob(state, serial, upload.lineage.as_deref(), at).await?;
         let consent = self.require_consent_to_push(user, &current, blob.digest).await?;
         let new = self.new_version(upload.id, upload.workspace, user, meta, blob);
-        Box::pin(remembered::before_push(&self.context, &new)).await?;
+        Box::pin(remembered::before_push(&self.context, user, &new)).await?;
         self.context.store.finish_state_upload(new, consent).await.map_err(refused)
     }
 

@@ -6,6 +6,7 @@ use lifecycle::access::Action;
 use lifecycle::id::{StateVersionId, WorkspaceId};
 use store::StateVersion;
 
+use super::refused;
 use crate::{Engine, Refusal, StatePush};
 
 impl Engine {
@@ -38,6 +39,7 @@ impl Engine {
         let state = store.blobs().open_verified(earlier.digest).await?;
         // Force, because the lineage may have changed since.
         let push = StatePush { state, serial: Some(serial), lineage: None, force: true };
-        self.push_state(caller, workspace, push).await
+        let (new, consent) = self.prepare_push(caller, workspace, push).await?;
+        store.roll_back_state(new, to, consent).await.map_err(refused)
     }
 }
