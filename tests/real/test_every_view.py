@@ -69,6 +69,7 @@ def module(readers, size, error="false"):
     """Puts each secret through each pair of functions, into a resource, an output, a log and an error."""
     text = readers + 'variable "setting" {}\nvariable "file" { sensitive = true }\n'
     text += 'locals { template = "public=$${value};" }\n'
+    text += 'resource "terraform_data" "keyed" {\nfor_each = toset([local.db.phrase])\ninput = "public"\n}\n'
     for name, value in SOURCES.items():
         nested = [
             outer.format(inner.format(value)) for outer, inner in itertools.product(FUNCTIONS, repeat=2)
@@ -104,8 +105,10 @@ def follow(daemon, run):
     return daemon.cli("logs", run.id, "--follow", token="rita", status=None, stderr=subprocess.STDOUT).stdout
 
 
-def everything(daemon, workspace, addresses):
+def everything(daemon, workspace):
     """What the reader can get of the workspace."""
+    addresses = daemon.cli("state", "list", workspace, token="rita").stdout.splitlines()
+    addresses = [address for address in addresses if not address.startswith("data.")]
     states = [one["id"] for one in daemon.json("state", "history", workspace)["states"]]
     values = {
         "organization": ["acme"],
@@ -187,7 +190,7 @@ def test_no_view_shows_a_secret(daemon, repository, receiver, seed):
         daemon.run("app", "--refresh-only", "--auto-apply").finished()
         first = daemon.json("state", "history", "app")["states"][-1]
         daemon.cli("state", "rollback", "app", first["id"])
-        shown |= everything(daemon, "app", [f"terraform_data.{name}" for name in SOURCES])
+        shown |= everything(daemon, "app")
         shown["chat"] = json.dumps(received, ensure_ascii=False)
 
     assert secrets.leaks(shown) == {}
@@ -246,6 +249,9 @@ def test_an_error_does_not_quote_a_sensitive_variable_or_output(daemon, tmp_path
 
 def test_a_followed_apply_hides_the_password_that_it_generates(daemon):
     main = """
+        resource "terraform_data" "client" {
+          provisioner "local-exec" { command = "echo using ${nonsensitive(random_password.db.result)}" }
+        }
         resource "random_password" "db" {
           length  = 24
           special = false
@@ -259,6 +265,7 @@ def test_a_followed_apply_hides_the_password_that_it_generates(daemon):
     password = daemon.cli("output", "app", "url").stdout.split(":")[2].split("@")[0]
     assert len(password) == 24
     assert "db://app:" in followed
+    assert "using ****" in followed
     assert password not in followed
 
 

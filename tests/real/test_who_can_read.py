@@ -3,8 +3,10 @@
 from contextlib import closing
 
 from harness.agent import TOKEN, Machine
+from harness.http_backend import HttpBackend
 from harness.pages import page
 from harness.people import call
+from harness.samples import gated
 from harness.util import hcl_attributes, wait_for
 from harness.workflow import await_comment, connect, monorepo, root, watch
 
@@ -103,3 +105,21 @@ def test_a_run_cannot_read_another_agent_of_its_user(daemon, tmp_path):
             assert "readable" in log
             assert TOKEN not in log
             assert (two.data_dir / "agent.key").read_text() not in log
+
+
+def test_an_agent_gets_no_secret_of_an_upstream_workspace(daemon, tmp_path, scratch):
+    key = "-----BEGIN KEY-----\\n{}\\n-----END KEY-----"
+    with closing(HttpBackend()) as backend, closing(Machine(tmp_path / "agent", daemon)) as machine:
+        vault = f'terraform {{\nbackend "http" {{ address = "{backend.url}/vault" }}\n}}\n'
+        vault += f'output "key" {{\nvalue = "{key.format("amber-birch")}"\nsensitive = true\n}}\n'
+        daemon.workspace("vault", {"main.tf": vault})
+        own = {"own.tf": f'output "own" {{ value = "{key.format("cedar-delta")}" }}\n'}
+        daemon.workspace("app", gated(scratch) | own, depends_on=["vault"], agent_pool="private")
+        daemon.start()
+        machine.start("one")
+        daemon.run("vault").expect("Needs Confirmation").confirm().expect("Applied")
+        daemon.run("app", "--auto-apply").wait_until("it applies", (scratch / "started").exists)
+
+        [job] = machine.data_dir.glob("runs/*/apply-job.json")
+        assert "amber-birch" not in job.read_text()
+        (scratch / "go").touch()

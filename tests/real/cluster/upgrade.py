@@ -12,10 +12,11 @@ from harness.samples import FIRST, SIMPLE, gated, large_configuration, seen_by_a
 from harness.schema_cache import assert_served
 from harness.tools import PACKED, filesystem_mirror
 from harness.util import TIMEOUT_SECONDS
-from harness.workflow import run_of, runs, watch
+from harness.workflow import await_comment, connect, remote_state, run_of, runs, watch
 from test_checkouts import hook
 from test_consent import PUSH, push, start
 from test_discovery import resource
+from test_every_view import phrase
 from test_schema_cache import TOPIC, declare
 
 OLD = Path.home().parent / "released"
@@ -198,3 +199,65 @@ def test_large_configuration_that_an_old_agent_planned_is_applied_by_a_new_one(d
         machine.replace("applier")
         run.confirm().expect("Applied")
         assert seen_by_apply(scratch / "app") == files
+
+
+def test_the_comment_of_an_open_pull_request_loses_its_secrets(daemon, repository):
+    use_old(daemon)
+    main = remote_state(daemon, "db") + 'variable "key" {}\n'
+    repository.clone.push({"envs/app/main.tf": main})
+    daemon.workspace("db", {"main.tf": phrase("cedar delta")}, remote_state_consumers=["app"])
+    vcs = 'pull_requests { comment = "values" }'
+    watch(daemon, "app", repository.url, vcs, sensitive_variables={"key": "amber&birch"})
+    connect(daemon, {"kind": "gitea", "url": repository.gitea.url, "token": repository.gitea.token})
+    daemon.start()
+    daemon.apply("db")
+    value = 'jsonencode({ shown = "public", db = local.db.phrase, task = jsonencode({ key = var.key }) })'
+    repository.clone.push(
+        {"envs/app/main.tf": main + f'resource "terraform_data" "a" {{ input = {value} }}\n'}, "topic"
+    )
+    number = repository.open("topic")
+    daemon.cli("vcs", "sync")
+    before = await_comment(repository.comments, number, "public")
+    assert "birch" in before
+    assert "cedar" in before
+    upgrade(daemon)
+
+    after = await_comment(repository.comments, number, "(sensitive value")
+    assert ["public" in after, "birch" in after, "cedar" in after] == [True, False, False]
+
+
+def test_earlier_states_hide_the_secrets_that_they_have_copied(daemon):
+    def declare(key):
+        main = remote_state(daemon, "db") + 'variable "key" {}\n'
+        main += 'resource "terraform_data" "a" { input = "public ${var.key} ${local.db.phrase}" }\n'
+        main += "output copy { value = terraform_data.a.input }\n"
+        daemon.workspace("app", {"main.tf": main}, sensitive_variables={"key": key})
+
+    use_old(daemon)
+    daemon.workspace("db", {"main.tf": phrase("cedar delta")}, remote_state_consumers=["app"])
+    declare("amber-1")
+    daemon.start()
+    daemon.apply("db")
+    for key in ("amber-2", "amber-3", "amber-4"):
+        daemon.apply("app")
+        declare(key)
+        daemon.reload()
+    *_, second, first = (one["id"] for one in daemon.json("state", "history", "app")["states"])
+    # As retention does.
+    writer = f"(SELECT run FROM state_versions WHERE id = '{first}')"
+    daemon.sqlite(f"UPDATE state_versions SET run = NULL WHERE run = {writer}")
+    upgrade(daemon)
+    daemon.workspace("db", {"main.tf": phrase("ember fjord")}, remote_state_consumers=["app"])
+    daemon.reload()
+    for name in ("db", "app", "app"):
+        daemon.run(name, "--auto-apply").finished()
+
+    def shown():
+        commands = (("state", "show", "app", "terraform_data.a"), ("output", "app"))
+        return "".join(daemon.cli(*command, status=None).stdout for command in commands)
+
+    daemon.cli("state", "rollback", "app", second)
+    assert "public (sensitive value) (sensitive value)" in shown()
+    assert "cedar" not in shown()
+    daemon.cli("state", "rollback", "app", first)
+    assert "amber" not in shown()
