@@ -120,6 +120,6 @@ def test_an_agent_gets_no_secret_of_an_upstream_workspace(daemon, tmp_path, scra
         daemon.run("vault").expect("Needs Confirmation").confirm().expect("Applied")
         daemon.run("app", "--auto-apply").wait_until("it applies", (scratch / "started").exists)
 
-        [job] = machine.data_dir.glob("runs/*/apply-job.json")
+        [job] = daemon.data_dir.glob("runs/*/apply-job.json")
         assert "amber-birch" not in job.read_text()
         (scratch / "go").touch()

@@ -248,7 +248,6 @@ def test_earlier_states_hide_the_secrets_that_they_have_copied(daemon):
     daemon.sqlite(f"UPDATE state_versions SET run = NULL WHERE run = {writer}")
     upgrade(daemon)
     daemon.workspace("db", {"main.tf": phrase("ember fjord")}, remote_state_consumers=["app"])
-    daemon.reload()
     for name in ("db", "app", "app"):
         daemon.run(name, "--auto-apply").finished()
 
