@@ -23,17 +23,6 @@ impl RemoteState {
     /// The types of these data sources.
     pub const TYPES: [&str; 2] = ["terraform_remote_state", "tfe_outputs"];
 
-    /// Those that a plan has read. `None` if the JSON is no plan.
-    #[must_use]
-    pub fn all_in(plan: &[u8]) -> Option<Vec<Self>> {
-        // Most plans have none, and are not worth parsing.
-        let mentions = |kind: &&str| memchr::memmem::find(plan, kind.as_bytes()).is_some();
-        if plan.starts_with(b"{") && !Self::TYPES.iter().any(mentions) {
-            return Some(Vec::new());
-        }
-        Some(crate::Summary::of(plan).ok()?.remote_states)
-    }
-
     /// The address without the instance keys of its modules and its own.
     pub fn without_keys(address: &str) -> String {
         let (mut plain, mut in_key, mut in_text, mut is_escaped) = (String::new(), false, false, false);

@@ -230,7 +230,11 @@ impl<'s> State<'s> {
         }
     }
 
-    fn with_masked_address(&self, address: &str, secrets: &BTreeSet<String>) -> Result<&Instance<'s>, NotShown> {
+    fn with_masked_address(
+        &self,
+        address: &str,
+        secrets: &BTreeSet<String>,
+    ) -> Result<&Instance<'s>, NotShown> {
         let mask = address.contains('*').then(|| Mask::of(secrets)).flatten().ok_or(NotShown::Absent)?;
         let mut found =
             self.instances.iter().filter(|(own, _)| mask.masked_address((*own).clone()) == address);

@@ -153,6 +153,19 @@ struct Change<'a> {
     after: Option<&'a RawValue>,
 }
 
+impl RemoteState {
+    /// Those that a plan has read. `None` if the JSON is no plan.
+    #[must_use]
+    pub fn all_in(plan: &[u8]) -> Option<Vec<Self>> {
+        // Most plans have none, and are not worth parsing.
+        let mentions = |kind: &&str| memchr::memmem::find(plan, kind.as_bytes()).is_some();
+        if plan.starts_with(b"{") && !Self::TYPES.iter().any(mentions) {
+            return Some(Vec::new());
+        }
+        Some(Summary::of(plan).ok()?.remote_states)
+    }
+}
+
 impl Summary {
     /// Parses `terraform show -json` output for a saved plan, skipping resource values.
     ///

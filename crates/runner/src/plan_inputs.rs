@@ -12,24 +12,16 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use module_reader::{Inputs, ModuleFile, Values};
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use source_fetch::{Dialect, is_loaded_automatically, terraform_files};
 
+use crate::secret_files::PlanInputs;
 use crate::variables::{literal, secret_texts};
 
 const MAX_FILE_BYTES: u64 = 64 << 20;
 
 /// The variables in which the engine finds further options. A unit's wrapper sets the last for this step.
 const OPTIONS: [&str; 3] = ["TF_CLI_ARGS", "TF_CLI_ARGS_plan", "TF_CLI_ARGS_read_inputs"];
-
-/// What the step prints.
-#[derive(Default, Serialize, Deserialize)]
-pub(crate) struct PlanInputs {
-    pub(crate) secrets: Vec<String>,
-    /// The arguments of each `terraform_remote_state` in the root module, with null for those that are not known yet.
-    pub(crate) states: Vec<Value>,
-}
 
 /// Runs in the root module. The arguments are the plan's `-var` and `-var-file` options.
 pub fn run_read(arguments: impl Iterator<Item = OsString>) -> ExitCode {

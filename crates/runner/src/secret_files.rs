@@ -10,10 +10,10 @@ use std::sync::{Mutex, PoisonError};
 
 use lifecycle::StageError;
 use lifecycle::id::WorkspaceId;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::exports;
-use crate::plan_inputs::PlanInputs;
 use crate::run_dir::RunDir;
 use crate::run_files::{create_directory, read_json, write_private};
 
@@ -30,6 +30,14 @@ pub(crate) const INPUTS_FROM_AGENT: &str = "inputs-agent.json";
 /// The start of the names of JSON lists, each with the secrets in the outputs of another workspace.
 const OUTPUTS: &str = "outputs-";
 const MAX_TOKEN_BYTES: u64 = 64 << 10;
+
+/// What the step that reads a plan's inputs prints.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct PlanInputs {
+    pub(crate) secrets: Vec<String>,
+    /// The arguments of each `terraform_remote_state` in the root module, with null for those that are not known yet.
+    pub(crate) states: Vec<Value>,
+}
 
 /// Returns the path to hide so that `file` stays hidden after rotation. Kubernetes updates a volume by pointing
 /// `..data` at a new directory in it.

@@ -11,7 +11,7 @@ use crate::db::{Db, Statement, query, sqlite};
 use crate::storage::Storage;
 
 /// The last migration of each released format, from format 1 on. A later migration starts the next format.
-const LAST_MIGRATIONS: [i64; 9] = [4, 12, 20, 26, 27, 28, 31, 40, 44];
+const LAST_MIGRATIONS: [i64; 9] = [4, 12, 20, 26, 27, 28, 31, 40, 45];
 
 /// The format that this build writes.
 pub fn data_format() -> usize {

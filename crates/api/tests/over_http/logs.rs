@@ -121,8 +121,7 @@ impl Stream {
                 let data = serde_json::from_str(&field("data:").unwrap()).unwrap();
                 return Some(SseEvent { name, id: field("id:"), data });
             }
-            let more =
-                tokio::time::timeout_at(deadline, self.0.next()).await.expect("an event in time");
+            let more = tokio::time::timeout_at(deadline, self.0.next()).await.expect("an event in time");
             self.1 += std::str::from_utf8(&more?.unwrap()).unwrap();
         }
     }

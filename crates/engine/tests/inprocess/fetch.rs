@@ -28,7 +28,14 @@ fn plan_reuses_fetched_configuration() {
     assert_eq!(steps(FETCH), ["take-configuration"]);
     assert_eq!(
         steps(Stage::Plan),
-        ["terraform get", "install-providers", "terraform init", "terraform plan", "terraform show"]
+        [
+            "read-inputs (1)",
+            "terraform get",
+            "install-providers",
+            "terraform init",
+            "terraform plan",
+            "terraform show"
+        ]
     );
     // The fetch and the plan share one log.
     let log = |stage| world.executor().spec(run, stage).log;

@@ -14,7 +14,6 @@ use crate::checkouts::Base;
 use crate::ended::Ended;
 use crate::hook_reports;
 use crate::log::Log;
-use crate::plan_inputs::PlanInputs;
 use crate::printed_state;
 use crate::run_dir::RunDir;
 use crate::run_files::{create_directory, open_optional, open_required, read_bytes, write_private};
@@ -265,7 +264,7 @@ fn secrets_in_plan(run_dir: &RunDir) -> Result<Option<String>, StageError> {
 
 /// Only the daemon knows which outputs of those states are sensitive.
 fn states_read(run_dir: &RunDir) -> Option<String> {
-    let inputs = PlanInputs { states: secret_files::states_read(run_dir), secrets: Vec::new() };
+    let inputs = secret_files::PlanInputs { states: secret_files::states_read(run_dir), secrets: Vec::new() };
     serde_json::to_string(&inputs).ok().filter(|_| !inputs.states.is_empty())
 }
 

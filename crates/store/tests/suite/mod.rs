@@ -45,7 +45,7 @@ macro_rules! conformance_of {
     ($open:path, $attribute:meta) => {
         crate::suite::conformance! { $open, $attribute;
             workspaces:
-                readded_workspace_keeps_id
+                name_of_a_removed_empty_workspace_starts_anew
                 readded_workspace_does_not_regain_old_access
                 sync_preserves_api_managed_workspaces
                 removed_workspace_rejects_only_new_runs

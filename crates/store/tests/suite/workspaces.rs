@@ -31,7 +31,7 @@ async fn named(store: &Store, name: &str) -> Workspace {
     store.workspace_by_name(name).await.unwrap().unwrap()
 }
 
-pub(crate) async fn readded_workspace_keeps_id(store: Store) {
+pub(crate) async fn name_of_a_removed_empty_workspace_starts_anew(store: Store) {
     let mut changes = store.changes();
     let nobody = BTreeMap::new();
     configure(&store, &["network", "Network"], &nobody, at(0)).await;
@@ -47,19 +47,21 @@ pub(crate) async fn readded_workspace_keeps_id(store: Store) {
     assert_eq!(configure(&store, &["Network"], &nobody, at(3)).await, SyncReport::default());
     assert_eq!(store.workspaces().await.unwrap().len(), 2);
 
-    configure(&store, &["network", "Network"], &nobody, at(4)).await;
-    let back = named(&store, "network").await;
-    assert_eq!((back.id, back.created_at, back.removed_at), (first.id, at(0), None));
-    assert_eq!(store.workspace(first.id).await.unwrap(), back);
+    let synced = configure(&store, &["network", "Network"], &nobody, at(4)).await;
+    let next = named(&store, "network").await;
+    assert_eq!((next.id == first.id, next.created_at, next.removed_at), (false, at(4), None));
+    let earlier = store.workspace(first.id).await.unwrap();
+    assert_eq!((&earlier.name, earlier.removed_at), (&format!("network-{}", first.id), Some(at(2))));
+    assert_eq!(synced.replaced, [("network".to_owned(), earlier.name)]);
 
     assert_eq!(store.workspace_by_name("other").await.unwrap(), None);
     let unknown = WorkspaceId::generate();
     assert_eq!(store.workspace(unknown).await, Err(Error::NotFound(unknown.to_string())));
 
-    // Two creations, one removal and one return. No-op syncs publish nothing.
+    // Three creations, one removal and one new name. No-op syncs publish nothing.
     let told: Vec<_> = std::iter::from_fn(|| changes.try_recv().ok()).collect();
     assert_eq!(told.iter().filter(|change| **change == Change::Workspace { id: first.id }).count(), 3);
-    assert_eq!(told.len(), 4);
+    assert_eq!(told.len(), 5);
 }
 
 pub(crate) async fn readded_workspace_does_not_regain_old_access(store: Store) {
