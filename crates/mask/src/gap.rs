@@ -1,7 +1,5 @@
 //! The formatting that Terraform inserts between the words of a secret.
 
-use std::ops::Range;
-
 /// The maximum gap between two words. The longest is the resource address that prefixes provisioner output.
 pub(crate) const MAX_GAP_BYTES: usize = 512;
 
@@ -40,16 +38,4 @@ pub(crate) fn formatting(bytes: &[u8], at: usize, room: usize) -> Formatting {
         _ => (None, false),
     };
     Formatting { length, is_unfinished: is_unfinished || is_cut_off && reaches_end }
-}
-
-/// Whether only formatting lies between `range` and the line break before it, or the one after it.
-pub(crate) fn is_at_line_break(bytes: &[u8], range: &Range<usize>) -> bool {
-    let steps = |from: usize| {
-        let next = move |at: &usize| Some(at + formatting(bytes, *at, MAX_GAP_BYTES).length?);
-        std::iter::successors(Some(from), next).take_while(move |at| *at < from + MAX_GAP_BYTES)
-    };
-    let earliest = range.start.saturating_sub(MAX_GAP_BYTES);
-    let line = memchr::memrchr(b'\n', &bytes[earliest..range.start]).map(|at| earliest + at + 1);
-    line.is_some_and(|line| steps(line).any(|at| at >= range.start))
-        || steps(range.end).any(|at| bytes.get(at) == Some(&b'\n'))
 }

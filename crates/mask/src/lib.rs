@@ -20,6 +20,7 @@ mod search;
 mod tests;
 mod trie;
 mod unescape;
+mod wrapped;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -40,7 +41,7 @@ const MAX_PATTERN_BYTES: usize = 32 << 20;
 
 /// Finds and masks a set of secrets.
 pub struct Mask {
-    /// `None` if the secrets are too large to search for. Any text then counts as a secret.
+    /// `None` if any text counts as a secret.
     tries: Option<Tries>,
     /// The maximum length of a match, with the context that decides it.
     longest: usize,
@@ -50,7 +51,7 @@ struct Tries {
     /// The patterns that count only as values.
     words: Option<Trie>,
     others: Trie,
-    /// Those that count only at a line break in a log. A diff, or another resource's output, can part the lines of a wrapped secret.
+    /// Those that count only as [`wrapped`] lines in a log.
     fragments: Option<Trie>,
     least: Least,
     /// The maximum length of a match of several words.
@@ -104,12 +105,15 @@ fn reach(patterns: &[Vec<u8>]) -> usize {
 }
 
 impl Mask {
+    /// Withholds every text. It stands in for secrets that are unknown, or too large.
+    pub const OF_EVERYTHING: Self = Self { tries: None, longest: 1 };
+
     /// Builds a mask, or returns `None` if there is nothing to mask. If the values are too large, the mask withholds
     /// every text.
     pub fn of<'t>(texts: impl IntoIterator<Item = &'t String>) -> Option<Self> {
         let texts = BTreeSet::from_iter(texts);
         let [Ok(patterns), Ok(fragments)] = [patterns, fragments].map(|of| all_patterns(&texts, of)) else {
-            return Some(Self { tries: None, longest: 1 });
+            return Some(Self::OF_EVERYTHING);
         };
         let least = Least::of(&patterns)?;
         let reach = reach(&patterns);
@@ -238,23 +242,22 @@ impl Tries {
     fn find(&self, reading: &Reading<'_>, kind: Kind, found: &mut Vec<Range<usize>>) {
         let Reading { bytes, depth, source } = *reading;
         let gaps = if kind == Kind::Log { Gaps::Blank } else { Gaps::All };
-        let mut add = |trie: &Trie, counts: &dyn Fn(&Range<usize>) -> bool| {
+        let matches = |trie: &Trie| {
             // Nothing starts in most of a plan's strings, and a search is costly to set up.
-            if trie.first_candidate(bytes) + 1 < bytes.len() || self.least.has_single_bytes() {
-                let ranges = search(trie, bytes, self.reach, gaps).ranges.into_iter().filter(counts);
-                found.extend(ranges.map(source).filter(|range| !range.is_empty()));
-            }
+            let may_match = trie.first_candidate(bytes) + 1 < bytes.len() || self.least.has_single_bytes();
+            if may_match { search(trie, bytes, self.reach, gaps).ranges } else { Vec::new() }
         };
-        add(&self.others, &|_| true);
+        let mut ranges = matches(&self.others);
         if let Some(words) = self.words.as_ref().filter(|_| kind != Kind::Key) {
-            add(words, &|range| match range.len() {
+            ranges.extend(matches(words).into_iter().filter(|range| match range.len() {
                 // Any word is base64 of something, which can hold so short a secret by chance.
                 ..MIN_WORD_BYTES => depth == 0 && word::is_whole_value(bytes, range),
                 _ => word::is_value(bytes, range),
-            });
+            }));
         }
         if let Some(fragments) = self.fragments.as_ref().filter(|_| kind == Kind::Log) {
-            add(fragments, &|range| range.len() >= MIN_SECRET_BYTES && gap::is_at_line_break(bytes, range));
+            ranges.extend(wrapped::lines(bytes, &matches(fragments)));
         }
+        found.extend(ranges.into_iter().map(source).filter(|range| !range.is_empty()));
     }
 }

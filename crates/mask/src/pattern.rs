@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::gap::MAX_GAP_BYTES;
-use crate::parts::{self, MIN_SECRET_BYTES};
+use crate::parts::{self, MIN_SECRET_BYTES, MIN_WORD_BYTES};
 use crate::trie::GAP;
 use crate::unescape::Unescaped;
 
@@ -20,12 +20,18 @@ pub(crate) fn patterns(text: &str) -> BTreeSet<Vec<u8>> {
     let mut all = BTreeSet::new();
     for part in parts::of(text) {
         all.extend(split(part.as_bytes()));
-        all.extend(unescaped_forms(&part).iter().flat_map(|form| split(form)));
+        let forms = unescaped_forms(&part);
+        all.extend(forms.iter().flat_map(|form| split(form)));
+        // So little is left of a secret of escapes that it would count only as a value.
+        if part.len() >= MIN_WORD_BYTES && forms.iter().any(|form| form.len() < MIN_SECRET_BYTES) {
+            let once = quoted(&part);
+            all.extend([quoted(&once), once].iter().flat_map(|form| split(form.as_bytes())));
+        }
     }
     all
 }
 
-/// What a line can hold of a wrapped phrase in `text`: two of its words, or one that is not ordinary.
+/// What a line can hold of a wrapped phrase in `text`: one or two of its words.
 pub(crate) fn fragments(text: &str) -> BTreeSet<Vec<u8>> {
     let mut all = BTreeSet::new();
     for phrase in parts::phrases(text) {
@@ -35,12 +41,17 @@ pub(crate) fn fragments(text: &str) -> BTreeSet<Vec<u8>> {
             all.extend(
                 words.windows(2).filter(|pair| pair.iter().all(has_letters)).map(|pair| pair.join(&GAP)),
             );
-            let is_distinctive =
-                |word: &&[u8]| word.len() >= MIN_SECRET_BYTES && !text::word::is_ordinary(word);
-            all.extend(words.into_iter().filter(is_distinctive).filter(has_letters).map(<[u8]>::to_vec));
+            let is_long = |word: &&[u8]| word.len() >= MIN_WORD_BYTES;
+            all.extend(words.into_iter().filter(is_long).filter(has_letters).map(<[u8]>::to_vec));
         }
     }
     all
+}
+
+/// The text as it stands in a JSON string.
+pub(crate) fn quoted(text: &str) -> String {
+    let json = serde_json::Value::from(text).to_string();
+    json[1..json.len() - 1].to_owned()
 }
 
 fn words(text: &[u8]) -> Vec<&[u8]> {

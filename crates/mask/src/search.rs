@@ -138,7 +138,7 @@ impl Search<'_> {
             self.steps += next.length.unwrap_or(1);
             let Some(length) = next.length.filter(|length| at + length - end < MAX_GAP_BYTES) else { break };
             // A URL has `+` for a space.
-            is_blank &= matches!(self.bytes[at], b' ' | b'+') && length == 1;
+            is_blank &= matches!(self.bytes[at], b' ' | b'\t' | 0x0c | b'+') && length == 1;
             at += length;
             let (words, are_all) = self.words_at(gap, at);
             for (word, word_end) in words.into_iter().filter(|(word, _)| seen.insert(*word)) {

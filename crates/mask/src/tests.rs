@@ -63,6 +63,10 @@ fn masks_the_lines_of_a_wrapped_phrase_when_a_diff_parts_them() {
     assert_eq!(masked(&secrets, log), expected);
     let prose = "\nthe correct\nanswer: a purple monkey is\n";
     assert_eq!(masked(&secrets, prose), prose);
+    let alone = "\n + a: \"correct\n - b\n +  washer\"\n";
+    assert_eq!(masked(&secrets, alone), "\n + a: \"*******\n - b\n +  ******\"\n");
+    let other_values = "\n + animal = \"horse\"\n + \"monkey\",\n + battery {\n";
+    assert_eq!(masked(&secrets, other_values), other_values);
 }
 
 #[test]
@@ -212,6 +216,23 @@ proptest! {
             masked(&[&secret], &text)
         });
         prop_assert_eq!(one, other);
+    }
+
+    /// Each line of a wrapped phrase is masked, whatever lies between the lines.
+    #[test]
+    fn masks_parted_lines(
+        words in prop::collection::vec(("[\\\\\"'%$&é+ \t]{0,3}", "[nfbrtua]", "[\\\\\"'%${&é+ ]{0,3}", any::<bool>()), 2..8),
+        layers in 1_usize..4,
+    ) {
+        let each = words.iter().enumerate().map(|(at, (before, first, after, _))| format!("{before}{first}-QQQQ-{at}{after}"));
+        let each = Vec::from_iter(each);
+        let quoted = |text: &String| (0..layers).fold(text.clone(), |text, _| pattern::quoted(&text));
+        let mut log = "\n + \"value\": \"public=".to_owned();
+        for (word, (.., wraps)) in each.iter().zip(&words) {
+            log += &(quoted(word) + if *wraps { "\\\n - other\n +   \\ " } else { " " });
+        }
+        let masked = masked(&[&each.join(" ")], &(log + "\"\n"));
+        prop_assert!(!masked.contains('Q'), "{}", masked);
     }
 }
 

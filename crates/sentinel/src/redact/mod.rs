@@ -252,14 +252,25 @@ mod tests {
 
     #[test]
     fn masks_repeatedly_quoted_secret() {
-        for secret in ["hunter2\"x\nline two", "C:\\new\\table", "a\u{1}b\tcé\u{7f}"] {
+        for secret in [
+            "hunter2\"x\nline two",
+            "C:\\new\\table",
+            "a\u{1}b\tcé\u{7f}",
+            "\\\"\\\"",
+            "\\\\\\\\",
+            "{\"a\": \"\\n\"}",
+        ] {
             for quoting in ["l", "j", "jl", "jj", "jjl", "jjj", "ljl"] {
                 let text = quoting.chars().fold(secret.to_owned(), |text, kind| match kind {
                     'l' => literal(&text),
                     _ => json(&text),
                 });
                 let masked = secrets(&[secret]).mask(&format!("x{text}y"));
-                assert_eq!(masked.replace(['\\', '"'], ""), format!("x{MASK}y"), "{quoting} {text}");
+                // Only two levels of quoting are guaranteed for a secret of nothing but escapes.
+                if quoting.len() <= 2 || secret.contains(char::is_alphabetic) {
+                    assert!(masked.contains(MASK), "{quoting} {text}");
+                    assert_eq!(masked.replace(MASK, "").replace(['\\', '"'], ""), "xy", "{quoting} {text}");
+                }
             }
         }
     }
@@ -336,5 +347,20 @@ mod tests {
         let data = Data::map([(Key::Int(77), Data::Int(1)), (Key::from("a77"), Data::Int(2))]);
         let masked = secrets(&["77"]).mask_data(&data);
         assert_eq!(masked, Data::map([(Key::from(MASK), Data::Int(1)), (Key::from("a77"), Data::Int(2))]));
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn arbitrary_quoted_secrets_are_masked(
+            signs in proptest::collection::vec("[a-n\\\\\"\n\té]{0,2}", 7),
+            neighbours in ["[a-n\\\\\"\n]{0,4}", "[a-n\\\\\"\n]{0,4}"],
+            quoting in proptest::collection::vec(proptest::bool::ANY, 0..4),
+        ) {
+            let secret = signs.join("Q");
+            let quote = |text: String, as_json: &bool| if *as_json { json(&text) } else { literal(&text) };
+            let text = quoting.iter().fold(neighbours.join(&secret), quote);
+            let masked = secrets(&[&secret]).mask(&text);
+            proptest::prop_assert!(!masked.contains('Q'), "{masked:?} of {text:?}");
+        }
     }
 }
