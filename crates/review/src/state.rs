@@ -175,7 +175,7 @@ impl<'s> State<'s> {
             for instance in instances.unwrap_or_default() {
                 let mut address = format!("{module}{mode}{kind}.{name}");
                 if let key @ (Json::Number(_) | Json::Text(_)) = &instance.index_key {
-                    address += &format!("[{key}]");
+                    address += &format!("[{}]", hcl_reader::literal_of(&key.to_plain()));
                 }
                 if let Json::Text(key) = &instance.deposed {
                     address += &format!(" (deposed {key})");

@@ -63,7 +63,8 @@ impl<'s> Instance<'s> {
     fn new(resource: &'s Resource, object: &'s Object) -> Self {
         let module = resource.module.as_ref().map(|module| format!("{module}.")).unwrap_or_default();
         let mode = if resource.mode == "data" { "data." } else { "" };
-        let index = object.index_key.as_ref().map(|key| format!("[{key}]")).unwrap_or_default();
+        let key = object.index_key.as_ref().map(hcl_reader::literal_of);
+        let index = key.map(|key| format!("[{key}]")).unwrap_or_default();
         Self {
             address: format!("{module}{mode}{}.{}{index}", resource.r#type, resource.name),
             resource,
