@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
-use lifecycle::{Event, Execution, Facts, Rule, State, queue, step};
+use lifecycle::{Event, Execution, Facts, Rule, State, Work, queue, step};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
@@ -124,6 +124,8 @@ async fn record(
     let cool_off_over = matches!(run.state.execution(), Some((_, Execution::Canceling)));
     let expected = match event {
         Event::ForceCancel { .. } => step(run.state, run.facts, Event::ForceCancel { cool_off_over }),
+        // An apply that has not completed pauses its workspace, so the next one needs a confirmation.
+        Event::Launch if lacks_consent(store, &run).await => step(run.state, run.facts, Event::Cancel),
         event => step(run.state, run.facts, event),
     };
     let by = if event.is_action() { Actor::User("grace".into()) } else { Actor::System };
@@ -143,7 +145,12 @@ async fn record(
     match (super::submit(store, happened).await, expected) {
         (Ok(changed), Ok(transition)) => {
             assert!(transition.rule != Rule::Started || may_start);
-            assert_eq!((changed.state, changed.version), (transition.to, run.version + 1));
+            assert_eq!(
+                (changed.state, changed.version),
+                (transition.to, run.version + 1),
+                "{:?}",
+                changed.failure
+            );
             assert_eq!((changed.state_changed_at, changed.updated_at), (now, now));
             let (kept, told) = &mut model.runs[chosen];
             told.push((Some(run.state), transition.to, Some(transition.rule), by));
@@ -165,6 +172,12 @@ async fn record(
         }
         (recorded, expected) => panic!("{recorded:?}, and not {expected:?}"),
     }
+}
+
+async fn lacks_consent(store: &Store, run: &Run) -> bool {
+    run.state == State::Applying(Work::Queued)
+        && run.confirmed_by.is_none()
+        && !store.pause_reasons_of(run.workspace).await.unwrap().is_empty()
 }
 
 async fn lock(store: &Store, workspaces: &[Workspace], model: &mut Model, workspace: usize) {
