@@ -71,11 +71,7 @@ impl Store {
         force: bool,
         consent: Option<PushConsent>,
     ) -> Result<StateVersion, PushStateError> {
-        let with_same_outputs = self.with_outputs_of(&new).await?;
-        self.write(Lapses::Nowhere, move |tx| {
-            Box::pin(async move { push(tx, &new, force, with_same_outputs, consent).await })
-        })
-        .await
+        self.push_version(new, force, None, consent).await
     }
 
     /// Forces a push of `new`, which is a copy of the version `earlier`.
@@ -88,11 +84,23 @@ impl Store {
         earlier: StateVersionId,
         consent: Option<PushConsent>,
     ) -> Result<StateVersion, PushStateError> {
+        self.push_version(new, true, Some(earlier), consent).await
+    }
+
+    async fn push_version(
+        &self,
+        new: NewStateVersion,
+        force: bool,
+        copy_of: Option<StateVersionId>,
+        consent: Option<PushConsent>,
+    ) -> Result<StateVersion, PushStateError> {
         let with_same_outputs = self.with_outputs_of(&new).await?;
         self.write(Lapses::Nowhere, move |tx| {
             Box::pin(async move {
-                let version = push(tx, &new, true, with_same_outputs, consent).await?;
-                sql::state_secrets::copy_doubt(tx.sql(), earlier, version.id).await?;
+                let version = push(tx, &new, force, with_same_outputs, consent).await?;
+                if let Some(earlier) = copy_of {
+                    sql::state_secrets::copy_doubt(tx.sql(), earlier, version.id).await?;
+                }
                 Ok(version)
             })
         })
