@@ -40,7 +40,7 @@ def _read(opener: urllib.request.OpenerDirector, url: str) -> str | None:
             return None if is_stream and "log" not in url else response.read().decode(errors="replace")
     except HTTPError as error:
         error.close()
-        if error.code >= HTTPStatus.INTERNAL_SERVER_ERROR:
+        if error.code >= HTTPStatus.TOO_MANY_REQUESTS:
             raise
         return None
 
@@ -82,22 +82,26 @@ def documents(daemon: Daemon, user: str, values: dict[str, list[str]]) -> dict[s
                 answers[signed] = _read(opener, signed)
         return answers[url] is not None
 
-    asked = -1
-    while asked < sum(map(len, ids.values())):
-        asked = sum(map(len, ids.values()))
+    # The kinds of ID that each parameter takes. Its shortest route tells, and gets every ID.
+    takes: set[tuple[str, str]] = set()
+    shortest = {_parameter(path, values): path for path in sorted(routes, key=len, reverse=True)}
+    asked = None
+    while asked != (len(takes), sum(map(len, ids.values()))):
+        asked = (len(takes), sum(map(len, ids.values())))
         for path, route in routes.items():
-            for of_kind in [sorted(known) for known in ids.values()] or [[]]:
-                for at, one in enumerate(of_kind or [""]):
+            name = _parameter(path, values)
+            for kind, known in [(kind, sorted(known)) for kind, known in ids.items()] or [("", [""])]:
+                for one in known if (name, kind) in takes or shortest[name] == path else known[:1]:
                     answered = [ask(daemon.url + url) for url in _urls(path, route, values, one)]
-                    # A route takes one kind of ID.
-                    if at > 0 and not any(answered) and not _takes(path, of_kind, answers, daemon.url):
-                        break
+                    if any(answered):
+                        takes.add((name, kind))
     return {url: answer for url, answer in answers.items() if answer}
 
 
-def _takes(path: str, ids: list[str], answers: dict[str, str | None], origin: str) -> bool:
-    start = origin + path.split("{")[0]
-    return any(answers.get(start + one) for one in ids)
+def _parameter(path: str, values: dict[str, list[str]]) -> str:
+    """The name of the path's last parameter that is an ID, or else the path."""
+    names = re.findall(r"\{(\w+)\}", path)
+    return str(next((name for name in reversed(names) if name not in values), path))
 
 
 def _urls(path: str, route: dict, values: dict[str, list[str]], id: str) -> Iterator[str]:
