@@ -21,7 +21,7 @@ from harness.tools import ENGINES, Engine
 _repository_names = (f"infra-{number}" for number in itertools.count(1))
 
 # How many tests .ci/extended may have. Unlike their time, that is the same on every machine.
-BUDGET = 672
+BUDGET = 674
 
 
 def pytest_collection_finish(session):

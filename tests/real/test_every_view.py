@@ -131,6 +131,7 @@ def everything(daemon, workspace):
 def test_no_view_shows_a_secret(daemon, repository, receiver, seed):
     secrets = Secrets(seed)
     url, received = receiver
+    daemon.server["max_requests_per_second"] = 100_000
     with closing(HttpBackend()) as backend:
         address = {"address": f"{backend.url}/vault"}
         readers = remote_state(daemon, "db") + state_reader("vault", "http", address)
@@ -250,12 +251,14 @@ def test_an_error_does_not_quote_a_sensitive_variable_or_output(daemon, tmp_path
 def test_a_followed_apply_hides_the_password_that_it_generates(daemon):
     main = """
         resource "terraform_data" "client" {
+          depends_on = [random_pet.name]
           provisioner "local-exec" { command = "echo using ${nonsensitive(random_password.db.result)}" }
         }
         resource "random_password" "db" {
           length  = 24
           special = false
         }
+        resource "random_pet" "name" { prefix = nonsensitive(random_password.db.result) }
         output "url" { value = "db://app:${nonsensitive(random_password.db.result)}@host" }
     """
     daemon.workspace("app", {"main.tf": main})
@@ -266,7 +269,60 @@ def test_a_followed_apply_hides_the_password_that_it_generates(daemon):
     assert len(password) == 24
     assert "db://app:" in followed
     assert "using ****" in followed
+    assert "random_pet.name: Creation complete" in followed
     assert password not in followed
+
+
+def test_a_plan_hides_what_may_hold_the_outputs_that_it_has_read(daemon, scratch):
+    secrets = Secrets(5)
+    wait = {"when": "after_plan", "command": f"until [ -e {scratch}/go ]; do sleep 0.05; done"}
+    reads = 'data "local_file" "own" { filename = local.vault.phrase == "" ? "" : "main.tf" }\n'
+    reads += 'output "copy" { value = local.vault.phrase }\n'
+    with closing(HttpBackend()) as backend:
+        address = {"address": f"{backend.url}/vault"}
+        external = f'terraform {{\nbackend "http" {{\n{hcl_attributes(address)}}}\n}}\n'
+        daemon.workspace("vault", {"main.tf": external + phrase(secrets.new("external"))})
+        main = state_reader("vault", "http", address) + reads
+        daemon.workspace("app", {"main.tf": main}, blocks=f'hook "wait" {{\n{hcl_attributes(wait)}}}\n')
+        daemon.start()
+        daemon.run("vault").expect("Needs Confirmation").confirm().expect("Applied")
+        run = daemon.run("app")
+        wait_for("the data source", lambda: "local_file.own: Read complete" in run.log())
+        assert f"[id={'*' * 40}]" in run.log()
+
+        # The daemon cannot record the secrets of that state.
+        vault = daemon.json("workspace", "show", "vault")["id"]
+        record = daemon.data_dir / "runs" / run.id / "secrets" / f"outputs-{vault}.json"
+        record.unlink(missing_ok=True)
+        record.mkdir(parents=True)
+        (scratch / "go").touch()
+        assert "its log is withheld" in run.expect("Plan Errored").text()
+        assert secrets.leaks({"log": run.log(), "run": run.text()}) == {}
+
+        again = daemon.run("app").expect("Needs Confirmation").log()
+        assert "local_file.own: Read complete" in again
+        assert "[id=*" not in again
+
+
+def test_a_key_is_spelled_as_terraform_does_and_masked_in_the_audit_log(daemon):
+    main = """
+        variable "key" {}
+        resource "terraform_data" "a" {
+          for_each = toset([var.key, "$${b}"])
+          input    = "public"
+        }
+    """
+    daemon.workspace("app", {"main.tf": main}, sensitive_variables={"key": "amber birch"})
+    daemon.start()
+    daemon.apply("app")
+    for address in ('terraform_data.a["$${b}"]', 'terraform_data.a["amber birch"]'):
+        assert "public" in daemon.cli("state", "show", "app", address).stdout
+    edit = daemon.cli("state", "rm", "app", 'terraform_data.a["$${b}"]', status=4).stdout
+    assert 'terraform_data.a["$${b}"]' in edit
+
+    audit = daemon.cli("--json", "audit").stdout
+    assert 'terraform_data.a[\\"****' in audit
+    assert "amber" not in audit
 
 
 def test_a_state_that_is_pushed_to_another_workspace_keeps_its_secrets(daemon, tmp_path):

@@ -27,6 +27,7 @@ mod log;
 mod log_masking;
 mod machine;
 pub mod neighbours;
+mod new_ids;
 mod owner;
 pub mod plan_inputs;
 mod prepare;

@@ -6,6 +6,7 @@ use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::sync::Arc;
 
+use crate::new_ids;
 use crate::printed_state::PrintedStates;
 use crate::results_start::ResultsStart;
 use crate::secrets::Secrets;
@@ -27,6 +28,7 @@ pub struct Log {
     secrets: Option<Secrets>,
     states: Option<PrintedStates>,
     results: Option<ResultsStart>,
+    new_ids: Option<ResultsStart>,
 }
 
 /// A log's backing storage.
@@ -56,14 +58,20 @@ impl Bytes {
 /// Opens a log without masking.
 impl From<File> for Log {
     fn from(file: File) -> Self {
-        Self { bytes: Bytes::Growing(file), secrets: None, states: None, results: None }
+        Self { bytes: Bytes::Growing(file), secrets: None, states: None, results: None, new_ids: None }
     }
 }
 
 impl Log {
     /// A finished log that masks nothing.
     pub fn stored(bytes: impl StoredLog + 'static) -> Self {
-        Self { bytes: Bytes::Stored(Box::new(bytes)), secrets: None, states: None, results: None }
+        Self {
+            bytes: Bytes::Stored(Box::new(bytes)),
+            secrets: None,
+            states: None,
+            results: None,
+            new_ids: None,
+        }
     }
 
     /// Sets the secrets to mask.
@@ -82,6 +90,12 @@ impl Log {
     #[must_use]
     pub fn holding(self, results: ResultsStart) -> Self {
         Self { results: Some(results), ..self }
+    }
+
+    /// Masks the IDs that the stage reports from this place on. A stored log is masked with the secrets that they may hold.
+    #[must_use]
+    pub fn masking_new_ids(self, from: Option<ResultsStart>) -> Self {
+        Self { new_ids: from, ..self }
     }
 
     /// Returns the readable length. Unless `over` is set, excludes held results, and a suffix that could be the start of a secret.
@@ -143,6 +157,9 @@ impl Log {
         self.bytes.read_exact_at(&mut bytes, from)?;
         if let (Bytes::Growing(file), Some(states)) = (&self.bytes, &self.states) {
             states.mask(file, from, &mut bytes)?;
+        }
+        if let (Bytes::Growing(file), Some(start)) = (&self.bytes, &self.new_ids) {
+            new_ids::mask(file, start.within(file, to)?, from, &mut bytes)?;
         }
         Ok(bytes)
     }

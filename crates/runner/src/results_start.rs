@@ -19,8 +19,10 @@ const HEADINGS: [&str; 8] = [
     "Changes to Outputs:",
     "\nOutputs:\n",
 ];
-/// What precedes the output of provisioners, and of the hooks after an apply.
-const BEFORE_SCRIPTS: [&str; 2] = [": Provisioning with '", "Apply complete!"];
+/// What precedes the output of provisioners, that of the hooks after an apply, and an error without colours.
+const BEFORE_SCRIPTS: [&str; 3] = [": Provisioning with '", "Apply complete!", "\nError: "];
+/// What precedes the use of another workspace's outputs.
+const REMOTE_STATE: [&str; 1] = ["data.terraform_remote_state."];
 const OVERLAP: u64 = 128;
 const CHUNK_BYTES: u64 = 1 << 20;
 
@@ -34,12 +36,12 @@ enum Search {
 #[derive(Debug, Clone)]
 pub struct ResultsStart {
     search: Arc<Mutex<Search>>,
-    includes_scripts: bool,
+    headings: &'static [&'static [&'static str]],
 }
 
 impl Default for ResultsStart {
     fn default() -> Self {
-        Self { search: Arc::new(Mutex::new(Search::NotBefore(0))), includes_scripts: false }
+        Self { search: Arc::new(Mutex::new(Search::NotBefore(0))), headings: &[&HEADINGS] }
     }
 }
 
@@ -47,7 +49,17 @@ impl ResultsStart {
     /// For an apply that generates a credential, which any later script can print. All readers of a log must agree on it.
     #[must_use]
     pub fn including_scripts(self) -> Self {
-        Self { includes_scripts: true, ..self }
+        Self { headings: &[&HEADINGS, &BEFORE_SCRIPTS], ..self }
+    }
+
+    /// The start of the log.
+    pub fn at_once() -> Self {
+        Self { search: Arc::new(Mutex::new(Search::Found(0))), headings: &[] }
+    }
+
+    /// Where a plan first reads another state.
+    pub fn at_remote_state() -> Self {
+        Self { headings: &[&REMOTE_STATE], ..Self::default() }
     }
 
     /// How many of the log's first `length` bytes precede the results.
@@ -65,8 +77,7 @@ impl ResultsStart {
             log.read_exact_at(&mut bytes, from)?;
             let end_of =
                 |heading: &str| Some(memchr::memmem::find(&bytes, heading.as_bytes())? + heading.len());
-            let of_scripts = BEFORE_SCRIPTS.into_iter().filter(|_| self.includes_scripts);
-            let found = HEADINGS.into_iter().chain(of_scripts).filter_map(end_of).min();
+            let found = self.headings.iter().copied().flatten().copied().filter_map(end_of).min();
             *search = found.map_or(Search::NotBefore(to), |end| Search::Found(from + end as u64));
         }
     }

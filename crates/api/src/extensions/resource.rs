@@ -78,7 +78,9 @@ async fn attributes(on: &OnWorkspace, address: &str) -> Result<std::result::Resu
     };
     let secrets = api.engine().state_secrets(&on.workspace, &[&version]).await?;
     if !secrets.are_all {
-        return Ok(Err("the state is a rollback to a version whose secrets are unknown".to_owned()));
+        let why =
+            "the state is a rollback to a version whose secrets are unknown; download the state to read them";
+        return Ok(Err(why.to_owned()));
     }
     let address = address.to_owned();
     let share = api.budget().take(2 * version.size).await?;

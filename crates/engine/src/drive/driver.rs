@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
-use lifecycle::{Due, Event, Execution, Stage, TaskStage, due};
+use lifecycle::{Due, Event, Execution, Stage, StageError, TaskStage, due};
 use runner::supervisor::{Request, RetryState, Supervisor, Turn};
 use runner::{Ended, checkouts};
 use store::{RecordError, Run, RunUpdate};
@@ -291,16 +291,14 @@ impl Driver {
             rescued => rescued,
         };
         // Before anything is masked.
-        if job == Job::Stage(Stage::Plan) {
-            match Box::pin(stage::read_states::mask_outputs(context, run)).await {
-                Err(error) if error.is_transient() && self.mode == Mode::Normal => return Err(error.into()),
-                Err(error) => {
-                    tracing::error!(%error, "the secrets of the states that the plan has read are unknown")
-                }
-                Ok(()) => {}
-            }
-        }
+        let unmasked = match job {
+            Job::Stage(Stage::Plan) => self.learn_secrets(run).await?,
+            _ => None,
+        };
         let conclude = async {
+            if let Some(why) = unmasked {
+                return Ok(stage::failed(stage, why));
+            }
             match &self.mode {
                 // An apply that never started has no outcome of its own.
                 Mode::LastResort { reason } if stage != Stage::Apply || ended.never_ran() => {
@@ -361,6 +359,24 @@ impl Driver {
         crate::measure::stage(job.name(), Duration::try_from(took).unwrap_or_default());
         fault::point(&context.data_dir, "run-actor-record");
         self.record(run, event, why, RunUpdate { log, ..update }).await
+    }
+
+    /// Adds the secrets in the outputs that an ended plan has read. If that fails, withholds its log, and returns the plan's error.
+    async fn learn_secrets(&self, run: &Run) -> Result<Option<String>, DriverError> {
+        let is_retried = |error: &StageError| error.is_transient() && self.mode == Mode::Normal;
+        let error = match Box::pin(stage::read_states::mask_outputs(&self.context, run)).await {
+            Ok(()) => return Ok(None),
+            Err(error) if is_retried(&error) => return Err(error.into()),
+            Err(error) => error,
+        };
+        match log::withhold(&self.context, run, Stage::Plan).await {
+            Err(error) if is_retried(&error) => return Err(error.into()),
+            Err(error) => tracing::error!(%error, "the log of the plan can't be withheld"),
+            Ok(()) => {}
+        }
+        Ok(Some(format!(
+            "the secrets of the states that the plan reads are unknown, so its log is withheld: {error}"
+        )))
     }
 
     /// Records a system event.

@@ -15,6 +15,8 @@ pub(crate) struct LiveLog {
     pub(crate) states: PrintedStates,
     /// Where the part begins that is held until the stage ends.
     pub(crate) results: runner::ResultsStart,
+    /// Where the IDs begin that may hold a secret which is not known yet.
+    pub(crate) new_ids: Arc<OnceCell<Option<runner::ResultsStart>>>,
     /// The credentials that were known when the stage began.
     pub(crate) at_start: Arc<OnceCell<Arc<Maskable>>>,
     /// Those that were read last.

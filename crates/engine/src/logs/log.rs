@@ -2,10 +2,12 @@
 
 use std::fs::OpenOptions;
 use std::io;
+use std::path::Path;
 
 use files::Found;
 use lifecycle::{Stage, StageError};
-use runner::{Log, RunDir, StoredLog, open_file};
+use mask::Mask;
+use runner::{Log, ResultsStart, RunDir, StoredLog, open_file};
 use store::{Blob, Digest, Run};
 
 use crate::Engine;
@@ -26,7 +28,7 @@ impl StoredLog for BlobLog {
     }
 }
 
-/// Implements [`Engine::open_log`](crate::Engine::open_log).
+/// Opens a log with the secrets masked that are known so far.
 pub(crate) async fn open(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
     let Some(log) = open_unmasked(context, run, stage).await? else { return Ok(None) };
     let live = context.logs.live(run, stage);
@@ -41,6 +43,19 @@ pub(crate) async fn open(context: &Context, run: &Run, stage: Stage) -> Result<O
     let states = (stage == Stage::Apply).then_some(live.states);
     let credentials = if is_stored { Credentials::None } else { Credentials::AtStartOf(stage) };
     Ok(Some(log.masking(run_secrets::of(context, run, credentials).await?).masking_states(states)))
+}
+
+/// From where on a running stage can report an ID with a secret that is known only at its end.
+async fn new_ids(context: &Context, run: &Run, stage: Stage) -> Result<Option<ResultsStart>, store::Error> {
+    Ok(match stage {
+        Stage::Apply => marked::at_start(context, run, stage).await?.generates.then(ResultsStart::at_once),
+        // The daemon does not see which states in other backends the plan reads.
+        Stage::Plan => {
+            let locations = context.store.backend_locations().await?;
+            locations.iter().any(|(owner, _)| *owner != run.workspace).then(ResultsStart::at_remote_state)
+        }
+        Stage::Pending | Stage::PolicyCheck | Stage::Tasks => None,
+    })
 }
 
 async fn open_unmasked(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
@@ -82,11 +97,7 @@ pub(crate) async fn persist(
             }
             if let Some(mask) = run_secrets::mask(context, run).await? {
                 // Mask the file now, because it outlives the settings that list the secrets.
-                let file = path.clone();
-                let masked =
-                    move || runner::mask_file(&mask, &OpenOptions::new().read(true).write(true).open(file)?);
-                let masked = async_util::spawn_blocking(masked).await.map_err(io::Error::other);
-                masked.flatten().map_err(|error| StageError::file("write", &path, &error))?;
+                mask_file(mask, &path).await?;
             }
             let kept = context.store.blobs().adopt_file(path).await?;
             crate::measure::log(stage, kept.size);
@@ -100,6 +111,22 @@ pub(crate) async fn persist(
         }
         Err(error) => Err(StageError::file("read", &path, &error)),
     }
+}
+
+/// Replaces a finished stage's log with asterisks, because some of its secrets are unknown.
+pub(crate) async fn withhold(context: &Context, run: &Run, stage: Stage) -> Result<(), StageError> {
+    let path = RunDir::new(&context.data_dir, run.id).log(stage);
+    match open_file(&path).await.map_err(|error| StageError::file("read", &path, &error))? {
+        Found::File(_) => mask_file(Mask::OF_EVERYTHING, &path).await,
+        Found::Nothing | Found::Other(_) => Ok(()),
+    }
+}
+
+async fn mask_file(mask: Mask, path: &Path) -> Result<(), StageError> {
+    let file = path.to_owned();
+    let masked = move || runner::mask_file(&mask, &OpenOptions::new().read(true).write(true).open(file)?);
+    let masked = async_util::spawn_blocking(masked).await.map_err(io::Error::other);
+    masked.flatten().map_err(|error| StageError::file("write", path, &error))
 }
 
 /// The log of a stage that never started. Terraform drops the first three lines of an apply log.
@@ -150,7 +177,14 @@ impl Engine {
     /// Opens a stage's log, if it exists. The handle stays valid when the file moves to the blob store. The log is
     /// complete once the stage is recorded as finished.
     pub async fn open_log(&self, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
-        open(&self.context, run, stage).await
+        let context = &self.context;
+        let Some(log) = open(context, run, stage).await? else { return Ok(None) };
+        if run.logs.contains_key(&stage) {
+            return Ok(Some(log));
+        }
+        let start = context.logs.live(run, stage).new_ids;
+        let start = start.get_or_try_init(|| new_ids(context, run, stage)).await?;
+        Ok(Some(log.masking_new_ids(start.clone())))
     }
 
     /// Watches the log of a running or queued stage for new output.

@@ -9,6 +9,7 @@ use lifecycle::access::Action;
 use lifecycle::id::WorkspaceId;
 use store::{Digest, NewStateVersion, Run};
 
+use super::marked;
 use super::run_secrets::{self, Credentials};
 use super::secrets::{self, occurring};
 use crate::context::Context;
@@ -37,7 +38,11 @@ pub(crate) async fn after_plan(
 
 /// Adds what the apply has put into the state, and the credentials of which only unmarked copies are left there.
 pub(crate) async fn after_apply(context: &Context, run: &Run) -> Result<(), store::Error> {
-    let texts = run_secrets::texts(context, run, Credentials::NotInState).await?;
+    let texts = match run_secrets::of(context, run, Credentials::NotInState).await? {
+        Some(secrets) => secrets.texts(),
+        // The result is late, and the run has ended. What else its plan holds was stored after the plan.
+        None => marked::now(context, run).await?.planned.clone(),
+    };
     let state = secrets::readable_state(context, &context.store.workspace(run.workspace).await?).await?;
     add_occurring(context, run.workspace, texts, state).await
 }

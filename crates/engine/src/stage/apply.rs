@@ -11,6 +11,7 @@ use store::{Lock, Run, RunUpdate};
 use super::conclusion::Conclusion;
 use super::{failure, verify};
 use crate::context::Context;
+use crate::logs::remembered;
 use crate::run_data::job_result::undelivered;
 use crate::state::check::{After, End};
 use crate::state::collect::{self, ApplyStorage, Collected, Recovery};
@@ -182,7 +183,7 @@ pub(crate) async fn conclude_late(context: &Context, run: &Run, ended: &Ended) -
         }
         None => tracing::warn!(run = %run.id, "stored the late result of an apply"),
     }
-    Ok(())
+    Ok(Box::pin(remembered::after_apply(context, run)).await?)
 }
 
 /// `notes` has what became of the state and the hooks.
