@@ -210,6 +210,10 @@ def everyday_work(daemon: Daemon) -> dict[str, tuple[int, Callable[[], object]]]
     def command(line: str) -> Callable[[], object]:
         return partial(daemon.cli, *line.split())
 
+    def pause_and_resume(pattern: str) -> None:
+        for verb in ("pause", "resume"):
+            daemon.cli("workspace", verb, pattern)
+
     return {
         "status": (LINEAR, command("status")),
         "workspace list": (LINEAR, command("workspace list")),
@@ -219,6 +223,8 @@ def everyday_work(daemon: Daemon) -> dict[str, tuple[int, Callable[[], object]]]
         "a workspace's page": (CONSTANT, partial(load, "workspaces/original")),
         "run list --applied, one workspace": (LINEAR, command("run list app-7 --applied")),
         "audit, one workspace": (LINEAR, command("audit --workspace app-7")),
+        "pause and resume, one workspace": (CONSTANT, partial(pause_and_resume, "app-7")),
+        "pause and resume, all": (LINEAR, partial(pause_and_resume, "*")),
     }
 
 
