@@ -266,8 +266,10 @@ mod tests {
                     _ => json(&text),
                 });
                 let masked = secrets(&[secret]).mask(&format!("x{text}y"));
-                // Only two levels of quoting are guaranteed for a secret of nothing but escapes.
-                if quoting.len() <= 2 || secret.contains(char::is_alphabetic) {
+                if secret.contains(char::is_alphabetic) {
+                    assert_eq!(masked.replace(['\\', '"'], ""), format!("x{MASK}y"), "{quoting} {text}");
+                } else if quoting.len() <= 2 {
+                    // A secret of nothing but escapes is found in two levels of quoting, and can get several masks.
                     assert!(masked.contains(MASK), "{quoting} {text}");
                     assert_eq!(masked.replace(MASK, "").replace(['\\', '"'], ""), "xy", "{quoting} {text}");
                 }
